@@ -24,7 +24,7 @@ def list_parts_at(time: str, part_times: Mapping[str, str]) -> frozenset[str]:
 
 def is_part_older(part: str, wall_s: float, part_times: Mapping[str, str]) -> bool:
     """Return whether the part is known to have existed at that time, in seconds since 1970."""
-    return part in part_times and datetime.fromisoformat(part_times[part].replace("Z", "+00:00")).timestamp() <= wall_s
+    return part in part_times and datetime.fromisoformat(part_times[part]).timestamp() <= wall_s
 
 
 def predates_parts(entry: Mapping[str, Any], part_times: Mapping[str, Mapping[str, str]]) -> bool:

@@ -29,7 +29,6 @@ from sundog.messages import msg, strerror
 from sundog.net._abortive_close import discard_if_abandoned
 from sundog.net.key_files import load_key
 from sundog.net.tcp import _path_health, node_tls
-from sundog.system.async_wait import wait_for
 
 #: Sent in place of a configuration's digest. An earlier version answers that it has no such configuration.
 REQUEST = hashlib.sha256(b"sundog: a control request follows").digest()
@@ -100,7 +99,7 @@ class IdleConnections:
         is_greeted = False
         try:
             with contextlib.suppress(*CONNECTION_ERRORS):
-                is_greeted = await wait_for(_ask_for_greeting(stream), _NEXT_LINK_S)
+                is_greeted = await asyncio.wait_for(_ask_for_greeting(stream), _NEXT_LINK_S)
         finally:
             if not is_greeted:
                 writer.close()
@@ -311,9 +310,9 @@ class PeerClient:
             if not _is_timeout(error):
                 return None
         with contextlib.suppress(*CONNECTION_ERRORS):
-            reader, writer = await wait_for(asyncio.open_connection(address, port), _DOWN_CONNECT_TIMEOUT_S)
+            reader, writer = await asyncio.wait_for(asyncio.open_connection(address, port), _DOWN_CONNECT_TIMEOUT_S)
             with contextlib.closing(writer):
-                await wait_for(reader.readexactly(node_tls.SIZE), _DOWN_CONNECT_TIMEOUT_S)
+                await asyncio.wait_for(reader.readexactly(node_tls.SIZE), _DOWN_CONNECT_TIMEOUT_S)
                 return True
         return None
 
@@ -353,7 +352,7 @@ async def exchange(
     async def send_and_receive() -> Answer:
         connection = await idle.take() if idle else None
         if connection is None:
-            connection = await wait_for(_connect_first(peer_name, addresses, key), connect_timeout_s)
+            connection = await asyncio.wait_for(_connect_first(peer_name, addresses, key), connect_timeout_s)
         stream, writer = connection
         try:
             with discard_if_abandoned(writer.get_extra_info("socket")):
@@ -369,7 +368,7 @@ async def exchange(
         return await restore_ids(reply)
 
     try:
-        return await wait_for(send_and_receive(), min(within_s, MAX_TIMEOUT_S))
+        return await asyncio.wait_for(send_and_receive(), min(within_s, MAX_TIMEOUT_S))
     except CONNECTION_ERRORS as error:
         raise _no_answer(peer_name, _describe_error(error)) from error
 
@@ -452,7 +451,7 @@ async def _ask_for_greeting(stream: node_tls.TlsStream) -> bool:
 async def await_next_request(stream: node_tls.TlsStream) -> bool:
     """Wait on the server side after a reply. Return whether the client has asked for a new greeting."""
     try:
-        return await wait_for(read(stream), 2 * IDLE_S) == {}
+        return await asyncio.wait_for(read(stream), 2 * IDLE_S) == {}
     except CONNECTION_ERRORS:
         return False
 

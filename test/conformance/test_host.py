@@ -239,7 +239,7 @@ def test_dumpadm_shows_the_dump_configuration(host: Target) -> None:
 
 
 @both
-@row("HOST-OPENSSL-01", "enc(1openssl) of OpenSSL 1.0.2; openssl-enc(1) of 1.1.1 and 3")
+@row("HOST-OPENSSL-01", "openssl-enc(1) of OpenSSL 1.1.1 and 3")
 def test_openssl_encrypts_with_a_password_from_a_file_as_every_version_does(host: Target) -> None:
     key = "/var/run/conf-openssl"
     enc = f"/usr/bin/openssl enc -aes-256-cbc -a -md sha256 -nosalt -pass file:{key}"

@@ -366,7 +366,7 @@ class Chaos:
             (self.folder / f"journal.{node}").write_text("".join(json.dumps(entry) + "\n" for entry in entries))
             lines += [
                 (
-                    datetime.fromisoformat(entry["time"].replace("Z", "+00:00")).timestamp(),
+                    datetime.fromisoformat(entry["time"]).timestamp(),
                     node,
                     f"{entry['code']} {entry['text']}",
                 )

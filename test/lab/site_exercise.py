@@ -117,7 +117,7 @@ class Exercise:
         times = [commit.acknowledged_at for commit in self.check("takeover", "n3", may_lose=True)]
         announced = preview["loss"]
         LOG.info(f"announced: {announced}; lost: {max(times) - min(times):.1f} s")
-        assert min(times) >= datetime.fromisoformat(announced["last_round"].replace("Z", "+00:00")).timestamp()
+        assert min(times) >= datetime.fromisoformat(announced["last_round"]).timestamp()
         assert max(times) - min(times) <= announced["at_most_s"]
         assert not self.take_over("--yes")["changed"]
 

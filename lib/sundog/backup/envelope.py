@@ -2,7 +2,7 @@
 
 The construction is encrypt-then-MAC. PBKDF2-HMAC-SHA256 makes a master key of the passphrase and a random salt, and
 HKDF-Expand (RFC 5869) makes separate keys of that. Python's standard library has no cipher, so the host's openssl
-encrypts, with options that OpenSSL 1.0.2, 1.1.1 and 3 all document. Nothing is decrypted before the MAC is verified.
+encrypts, with options that OpenSSL 1.1.1 and 3 both document. Nothing is decrypted before the MAC is verified.
 
 The checksum and the passphrase check add no security. They tell a damaged file from a wrong passphrase.
 """

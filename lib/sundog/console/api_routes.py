@@ -18,7 +18,7 @@ from starlette.routing import Route
 from sundog.config.install import FILE
 from sundog.config.size_limits import all_texts, refusal_for_old_versions
 from sundog.console.builder.drafts import find_tolerated_error
-from sundog.console.coordinator_connections import EndpointUnreachable, LocalEndpoint, RequestNotSent, wait_with_timeout
+from sundog.console.coordinator_connections import EndpointUnreachable, LocalEndpoint, RequestNotSent
 from sundog.console.login.sessions import Session
 from sundog.console.openapi import api_operations, build_description
 from sundog.console.request_context import (
@@ -269,7 +269,7 @@ async def _generate_events(console: ConsoleState, session: Session) -> AsyncIter
                 # This is an event, because the page's script cannot see an SSE comment.
                 yield f'event: alive\ndata: {{"version":"{VERSION}"}}\n\n'.encode()
             with suppress(asyncio.TimeoutError):
-                await wait_with_timeout(changed.wait(), alive_at - time.monotonic())
+                await asyncio.wait_for(changed.wait(), alive_at - time.monotonic())
     finally:
         console.streams[session.name].discard(changed)
 

@@ -14,7 +14,6 @@ from sundog.console.coordinator_connections import (
     EndpointUnreachable,
     RequestNotSent,
     cancel_tasks,
-    wait_with_timeout,
 )
 from sundog.console.translations import add_translations
 from sundog.control._legacy_replies import add_missing_fields
@@ -157,7 +156,7 @@ class ClusterFeed:
     async def confirmed_rights(self, user: str) -> Optional[Rights]:
         """Return the user's rights as the cluster reports them now, or None if it does not reply."""
         try:
-            answer = await wait_with_timeout(
+            answer = await asyncio.wait_for(
                 self.ask({"op": "rights", "as_user": user}, RIGHTS_TIMEOUT_S), RIGHTS_TIMEOUT_S
             )
         except (EndpointUnreachable, asyncio.TimeoutError):

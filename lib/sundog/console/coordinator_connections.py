@@ -8,7 +8,7 @@ import os
 import socket
 import ssl
 from contextlib import asynccontextmanager
-from typing import Any, AsyncIterator, Awaitable, Iterable, Mapping, TypeVar
+from typing import Any, AsyncIterator, Iterable, Mapping
 from urllib.parse import urlsplit
 
 from sundog import platforms
@@ -25,7 +25,6 @@ PORT = 3123
 MAX_LINE_BYTES = MAX_MESSAGE_BYTES
 CONNECT_TIMEOUT_S = 3.0
 
-T = TypeVar("T")
 Streams = tuple[asyncio.StreamReader, asyncio.StreamWriter]
 
 
@@ -35,18 +34,6 @@ class EndpointUnreachable(SundogError):
 
 class RequestNotSent(EndpointUnreachable):
     """The request did not reach a coordinator, so it is safe to send it to another one."""
-
-
-async def wait_with_timeout(work: Awaitable[T], limit_s: float) -> T:
-    """Wait like `asyncio.wait_for`, which may lose a cancellation before Python 3.12."""
-    task = asyncio.ensure_future(work)
-    try:
-        await asyncio.wait({task}, timeout=limit_s)
-        if not task.done():
-            raise asyncio.TimeoutError
-        return task.result()
-    finally:
-        cancel_tasks([task])
 
 
 def cancel_tasks(tasks: "Iterable[asyncio.Future[Any]]") -> None:
@@ -75,7 +62,7 @@ class Endpoint:
         Raise `EndpointUnreachable` on failure.
         """
         try:
-            reader, writer = await wait_with_timeout(self.connect(), CONNECT_TIMEOUT_S)
+            reader, writer = await asyncio.wait_for(self.connect(), CONNECT_TIMEOUT_S)
         except (OSError, asyncio.TimeoutError) as error:
             raise RequestNotSent(
                 msg("{name} does not respond: {error}", name=self.name, error=describe_error(error)), self.remedy
@@ -99,7 +86,7 @@ class Endpoint:
         Raise `EndpointUnreachable` on failure or timeout.
         """
         try:
-            return await wait_with_timeout(self._collect_reply(request), within_s)
+            return await asyncio.wait_for(self._collect_reply(request), within_s)
         except asyncio.TimeoutError:
             raise EndpointUnreachable(
                 msg("{name} did not reply within {within_s:g} s", name=self.name, within_s=within_s), self.remedy
@@ -151,9 +138,9 @@ class RemoteEndpoint(Endpoint):
             + line
         )
         try:
-            head = await wait_with_timeout(reader.readuntil(b"\r\n\r\n"), 10 * CONNECT_TIMEOUT_S)
+            head = await asyncio.wait_for(reader.readuntil(b"\r\n\r\n"), 10 * CONNECT_TIMEOUT_S)
             if head.split()[1:2] != [b"200"]:
-                refusal = await wait_with_timeout(self.next(reader), CONNECT_TIMEOUT_S)
+                refusal = await asyncio.wait_for(self.next(reader), CONNECT_TIMEOUT_S)
                 raise RequestNotSent(
                     msg("{name}: {error}", name=self.name, error=refusal.get("error")), str(refusal.get("remedy", ""))
                 )

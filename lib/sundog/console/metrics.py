@@ -14,7 +14,7 @@ from starlette.routing import Route
 
 from sundog.console import legacy_replies
 from sundog.console.cluster_feed import UNKNOWN, ClusterFeed
-from sundog.console.coordinator_connections import EndpointUnreachable, wait_with_timeout
+from sundog.console.coordinator_connections import EndpointUnreachable
 from sundog.console.request_context import HttpRefusal, get_console
 from sundog.control.operation_table import UNSUPPORTED
 from sundog.json_types import Answer
@@ -145,7 +145,7 @@ async def _fetch_parts(feed: ClusterFeed) -> Optional[Answer]:
 
     async def ask(op: str) -> Answer:
         try:
-            return await wait_with_timeout(feed.ask({"op": op}, SCRAPE_TIMEOUT_S), SCRAPE_TIMEOUT_S)
+            return await asyncio.wait_for(feed.ask({"op": op}, SCRAPE_TIMEOUT_S), SCRAPE_TIMEOUT_S)
         except (EndpointUnreachable, asyncio.TimeoutError):
             return {}
 
@@ -333,7 +333,7 @@ def _replica_samples(replica: Answer) -> Samples:
         yield "replica_standby_max_loss_seconds", copy.get("max_loss_s", replica["max_loss_s"]), group, node
         yield "replica_lag_bytes", copy["lag_bytes"], group, node
         if "last_round" in copy:
-            last_round = datetime.fromisoformat(copy["last_round"].replace("Z", "+00:00"))
+            last_round = datetime.fromisoformat(copy["last_round"])
             yield "replica_last_round_timestamp_seconds", last_round.timestamp(), group, node
         if copy["full_copy"]:
             yield "replica_full_copy_sent_bytes", copy["full_copy"]["sent_bytes"], group, node

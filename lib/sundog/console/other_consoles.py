@@ -12,7 +12,7 @@ from starlette.responses import Response
 from starlette.routing import Route
 
 from sundog.console.cluster_feed import ClusterFeed
-from sundog.console.coordinator_connections import EndpointUnreachable, LocalEndpoint, wait_with_timeout
+from sundog.console.coordinator_connections import EndpointUnreachable, LocalEndpoint
 from sundog.console.request_context import get_console, json_response
 from sundog.json_types import Plain
 
@@ -65,7 +65,7 @@ async def find_consoles(feed: ClusterFeed, port: int) -> list[Plain]:
 async def _probe(address: str, port: int) -> Optional[str]:
     """Return the URL of a console at this address, or None if nothing listens there."""
     try:
-        _, writer = await wait_with_timeout(asyncio.open_connection(address, port), _CONNECT_TIMEOUT_S)
+        _, writer = await asyncio.wait_for(asyncio.open_connection(address, port), _CONNECT_TIMEOUT_S)
     except (OSError, asyncio.TimeoutError):
         return None
     writer.close()

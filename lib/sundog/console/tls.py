@@ -72,7 +72,7 @@ def client_context(ca_file: str, by_name: bool = False) -> ssl.SSLContext:
             msg("{ca_file}: {error}", ca_file=ca_file, error=strerror(error)),
             msg("the file must contain PEM certificates"),
         ) from None
-    context.verify_flags |= tls_contexts.PARTIAL_CHAIN
+    context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
     # A file without an authority pins the servers' own certificates, whatever name or address is used to reach them.
     context.check_hostname = by_name or not ca_file or bool(context.get_ca_certs())
     return context
@@ -82,7 +82,7 @@ def pinned_context(certificate: str) -> ssl.SSLContext:
     """Return a client context that trusts only this PEM certificate, at any name. Raise `ssl.SSLError` if it is bad."""
     context = tls_contexts.create_client_context()
     context.check_hostname = False
-    context.verify_flags |= tls_contexts.PARTIAL_CHAIN
+    context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
     context.load_verify_locations(cadata=certificate)
     return context
 

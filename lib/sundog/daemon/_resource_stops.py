@@ -32,7 +32,6 @@ from sundog.polling import wait_until_async
 from sundog.resource._callers.activity_checks import probe_command
 from sundog.resource._callers.observation import Evidence, Observation
 from sundog.system import host_speed
-from sundog.system.async_wait import wait_for
 from sundog.units import RUNNING, Unit, UnitStatus
 
 _HALT_CHECK_INTERVAL_S = 1.0
@@ -94,7 +93,7 @@ class ResourceStops:
                 await asyncio.sleep(_POLL_S)
 
         with suppress(asyncio.TimeoutError, SundogError):
-            await wait_for(record(), host_speed.scale(_RECORD_S))
+            await asyncio.wait_for(record(), host_speed.scale(_RECORD_S))
         if any(unit.group == group for unit in self._commands):
             return msg("the stop or start of a resource is not in the ledger yet")
         return next(filter(None, obstacles.values()), "")
@@ -141,7 +140,7 @@ class ResourceStops:
         if unit in self._daemon.group_runner.snapshots.latest[unit.group].left_disabled:
             self._pass_on(unit, is_stop=False)
             with suppress(SundogError, asyncio.TimeoutError):
-                await wait_for(in_thread(self._daemon.loop, partial(self._make_temporary, unit)), _COMMANDS_S)
+                await asyncio.wait_for(in_thread(self._daemon.loop, partial(self._make_temporary, unit)), _COMMANDS_S)
             await wait_until_async(lambda: unit not in self._commands, host_speed.scale(_RECORD_S), _POLL_S)
 
     def _make_temporary(self, unit: Unit) -> None:

@@ -229,7 +229,6 @@ class BaseControlServer(ABC):
 
     async def _serve_client(self, call: SharedCall) -> None:
         try:
-            # Check for each line: before Python 3.12, wait_for may lose a cancellation that arrives with its result.
             while not self._closing:
                 try:
                     line = await self._read_line(call)

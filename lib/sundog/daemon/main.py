@@ -44,7 +44,7 @@ from sundog.daemon.effect_handlers import SplitBrainLost, VoteRestored
 from sundog.daemon.groups.host_operations import HostOperations, LocalHostOperations
 from sundog.daemon.host_traits import list_traits
 from sundog.daemon.monitors import monitord_connection
-from sundog.daemon.protection.deadline_clock import run_on_deadline_clock
+from sundog.daemon.protection.deadline_clock import DeadlineClockLoop
 from sundog.daemon.protection.reset_reason import ResetReasonRecorder
 from sundog.daemon.quorum._leader_contacts_file import ContactsFile, load_contacts
 from sundog.daemon.quorum.device_locations_file import QuorumDeviceRegistry
@@ -441,7 +441,7 @@ def run_coordinator() -> int:
         require_global_zone()
         run = DaemonRun(DaemonPaths(), LocalHostOperations(), resource.parameters())
         run.journal.follow(Syslog().take)
-        return run_on_deadline_clock(run.serve(keeps_reserve=True))
+        return asyncio.run(run.serve(keeps_reserve=True), loop_factory=DeadlineClockLoop)
     except ConfigProblem as error:
         log_line(str(error))
         return MISCONFIGURED

@@ -14,7 +14,6 @@ from sundog.errors import NoThread, NotPermitted
 from sundog.fence.parts.device import FenceFailed, NoAnswer
 from sundog.fence.parts.scsi_registration import BARRED, HELD, OPEN, DiskRegistration, Registrant, register_on_disks
 from sundog.messages import join, msg
-from sundog.system.async_wait import wait_for
 from sundog.system.run import Run, run
 
 CHECK_INTERVAL_S = 10.0
@@ -119,7 +118,9 @@ class ScsiReservations:
             await self.check_now()
             has_open_disk = any(state == OPEN for state, _ in self._states.values())
             try:
-                await wait_for(self._wake.wait(), RECHECK_S if has_open_disk and self.has_lease else CHECK_INTERVAL_S)
+                await asyncio.wait_for(
+                    self._wake.wait(), RECHECK_S if has_open_disk and self.has_lease else CHECK_INTERVAL_S
+                )
             except asyncio.TimeoutError:
                 continue
             self._wake.clear()
@@ -156,7 +157,7 @@ class ScsiReservations:
         renewal = (self.loop.time(), self.loop.create_future())
         self._renewals.append(renewal)
         try:
-            await wait_for(renewal[1], timing.timeout_s)
+            await asyncio.wait_for(renewal[1], timing.timeout_s)
         except asyncio.TimeoutError:
             raise NotPermitted(
                 msg(

@@ -143,7 +143,7 @@ def _parse_clock_time(word: str, now: datetime) -> datetime:
             times = [moment.replace(tzinfo=None).astimezone() for moment in times]
         return times[0] if times[0] <= now else times[1]
     try:
-        return datetime.fromisoformat(word.replace("Z", "+00:00")).astimezone()
+        return datetime.fromisoformat(word).astimezone()
     except (ValueError, OverflowError, OSError):
         raise BadValue(
             msg("{word!r} is not a valid time: use {time_examples}", word=word, time_examples=TIME_EXAMPLES)

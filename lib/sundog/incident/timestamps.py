@@ -20,7 +20,7 @@ class ClusterClockReading(NamedTuple):
 def parse_timestamp(instant: str) -> float:
     """Return a UTC timestamp as seconds since 1970, or 0 if it is invalid."""
     try:
-        return datetime.fromisoformat(instant.replace("Z", "+00:00")).timestamp()
+        return datetime.fromisoformat(instant).timestamp()
     except ValueError:
         return 0.0
 

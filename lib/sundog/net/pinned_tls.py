@@ -1,20 +1,16 @@
 """TLS client contexts that trust only a pinned certificate, the server's own or its issuer's, from a PEM file."""
 
-import contextlib
 import re
 import socket
 import ssl
 from typing import Callable, Optional
 
-from sundog.messages import msg
 from sundog.net import tls_contexts
 
-#: OpenSSL flags for which some Python versions have no constants. A pinned certificate is trusted regardless of the
-#: date, because an expired certificate or a wrong clock must not block a failover. OpenSSL 1.0.2 ignores that flag.
+#: An OpenSSL flag for which Python has no constant. A pinned certificate is trusted regardless of the date, because an
+#: expired certificate or a wrong clock must not block a failover.
 _NO_CHECK_TIME = 0x200000
-_LEGACY_SERVER_CONNECT = 0x4
-#: OpenSSL's codes for a certificate that is not valid yet or has expired, and for one that names another host.
-_WRONG_DATES = (9, 10)
+#: OpenSSL's codes for a certificate that names another host.
 _NAME_MISMATCHES = (62, 64)
 
 
@@ -28,12 +24,10 @@ def create_client_context(trusted: str = "") -> ssl.SSLContext:
     tls.check_hostname = False
     # Old controllers support only TLS 1.0, short keys and legacy renegotiation.
     tls.minimum_version = ssl.TLSVersion.MINIMUM_SUPPORTED
-    tls.options |= _LEGACY_SERVER_CONNECT
+    tls.options |= ssl.OP_LEGACY_SERVER_CONNECT
     # With an anonymous cipher the server sends no certificate, and OpenSSL then verifies nothing.
     ciphers = "ALL:!aNULL" if trusted else "ALL"
-    tls.set_ciphers(ciphers)
-    with contextlib.suppress(ssl.SSLError):  # OpenSSL 1.0.2 has no security levels
-        tls.set_ciphers(f"{ciphers}:@SECLEVEL=0")
+    tls.set_ciphers(f"{ciphers}:@SECLEVEL=0")
     if trusted:
         _pin(tls, trusted)
     else:
@@ -53,7 +47,8 @@ def create_modern_client_context(trusted: str) -> ssl.SSLContext:
 
 def _pin(tls: ssl.SSLContext, trusted: str) -> None:
     tls.load_verify_locations(trusted)
-    tls.verify_flags |= tls_contexts.PARTIAL_CHAIN | _NO_CHECK_TIME
+    # Without the first flag, OpenSSL trusts only a self-signed certificate in a file.
+    tls.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN | _NO_CHECK_TIME
 
 
 def connect(
@@ -61,13 +56,13 @@ def connect(
 ) -> ssl.SSLSocket:
     """Open a connection with a context of this module. `create_context` must return a new one at each call.
 
-    A certificate that is itself in the file `trusted` is accepted whatever its names and dates. If OpenSSL objects to
+    A certificate that is itself in the file `trusted` is accepted whatever its names. If OpenSSL objects to
     those, a second connection compares the certificate directly. Raises OSError.
     """
     try:
         return _shake_hands(address, timeout_s, create_context())
     except ssl.SSLCertVerificationError as error:
-        if error.verify_code not in (*_WRONG_DATES, *_NAME_MISMATCHES):
+        if error.verify_code not in _NAME_MISMATCHES:
             raise
         pinned = read_certificates(trusted)
         unverified = create_context()
@@ -77,12 +72,6 @@ def connect(
         if connection.getpeercert(binary_form=True) in pinned:
             return connection
         connection.close()
-        if error.verify_code in _WRONG_DATES:
-            error.verify_message = error.strerror = msg(
-                "{output}; this host's OpenSSL ignores the dates only if {file} has the server's own certificate",
-                output=error.verify_message,
-                file=trusted,
-            )
         raise
 
 

@@ -1,18 +1,12 @@
-"""Creates TLS contexts that refuse TLS 1.0 and 1.1, on every Python and OpenSSL that a platform has."""
+"""Creates TLS contexts that refuse TLS 1.0 and 1.1."""
 
 import ssl
 from typing import Optional
-
-#: OpenSSL otherwise trusts only a self-signed certificate in a file. Python 3.9 has no name for this flag.
-PARTIAL_CHAIN = 0x80000
 
 
 def require_tls_1_2(context: ssl.SSLContext) -> ssl.SSLContext:
     """Make a context refuse earlier versions, and return it."""
     context.minimum_version = ssl.TLSVersion.TLSv1_2
-    # With OpenSSL 1.0.2, which Solaris used until SRU 51, Python has no such property and merely stores the value.
-    if "minimum_version" in vars(context):
-        context.options |= ssl.OP_NO_TLSv1 | ssl.OP_NO_TLSv1_1
     return context
 
 

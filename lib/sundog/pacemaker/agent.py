@@ -33,7 +33,6 @@ from sundog.pacemaker.settings import SettingsReader
 from sundog.pacemaker.status import build_state, explain_no_leader
 from sundog.pacemaker.tools import PacemakerTools
 from sundog.system._listeners import Listeners
-from sundog.system.async_wait import wait_for
 from sundog.system.log import log
 
 #: The pause between two readings, and the shorter one while the DC carries out a transition.
@@ -145,7 +144,7 @@ class PacemakerAgent:
         reading = self.view.reading
         is_busy = reading is not None and not reading.is_idle and not explain_no_leader(self.view)
         with contextlib.suppress(asyncio.TimeoutError):
-            await wait_for(self._woken.wait(), BUSY_POLL_S if is_busy else POLL_S)
+            await asyncio.wait_for(self._woken.wait(), BUSY_POLL_S if is_busy else POLL_S)
         self._woken.clear()
 
     def _assess(self) -> list[Problem]:

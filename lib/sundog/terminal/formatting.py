@@ -201,7 +201,7 @@ def format_age(seconds: Any) -> str:
 def format_clock_time(instant: Optional[str]) -> str:
     """Format an ISO time in this host's time zone, as 12:03:10, with the date if it is not today."""
     try:
-        at = datetime.fromisoformat((instant or "").replace("Z", "+00:00")).astimezone()
+        at = datetime.fromisoformat(instant or "").astimezone()
     except ValueError:
         return ""
     day = at.date()

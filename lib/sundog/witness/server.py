@@ -19,7 +19,6 @@ from sundog.net.tcp import witness_handshake
 from sundog.net.tcp.connection_limits import HandshakeLimiter, peer_address
 from sundog.net.tcp.witness_handshake import LENGTH, AuthenticationFailed, MessageSigner
 from sundog.quorum import witness_messages, witness_refusals
-from sundog.system.async_wait import wait_for
 from sundog.system.lock import SingleInstanceLock
 from sundog.witness.store import MAX_WRITERS, StoreFailed, WitnessStore
 
@@ -259,7 +258,7 @@ class WitnessConnection:
         return await self.reader.readexactly(size)
 
     async def _handle_request(self, served: ServedCluster) -> None:
-        message = await wait_for(self._read_message(_MAX_REQUEST_BYTES), _IDLE_TIMEOUT_S)
+        message = await asyncio.wait_for(self._read_message(_MAX_REQUEST_BYTES), _IDLE_TIMEOUT_S)
         if message[:1] == witness_handshake.REFUSAL:
             raise AuthenticationFailed(f"node {self.name} reports: {witness_handshake.printable(message[1:])}")
         seen_number, block = witness_messages.decode_request(self._receive_seal.open(message))

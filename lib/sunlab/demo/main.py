@@ -98,7 +98,7 @@ class Demo(PolledDemo):
                 continue
             for line in self.lab.exec(node, ["cat", "/var/sundog/journal"]).stdout.splitlines():
                 entry = json.loads(line)
-                at = datetime.fromisoformat(entry["time"].replace("Z", "+00:00")).timestamp()
+                at = datetime.fromisoformat(entry["time"]).timestamp()
                 if at > cut and entry["code"] == code and all(entry[key] == value for key, value in fields.items()):
                     moments.append(at)
         return min(moments, default=None)

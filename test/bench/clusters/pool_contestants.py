@@ -89,7 +89,7 @@ class SundogWithPool(Sundog):
         takeover = max(
             entry["time"] for host in self.hosts for entry in journal(self.lab, host) if entry["code"] == "TAKEOVER"
         )
-        steps = {"failover decided": datetime.fromisoformat(takeover.replace("Z", "+00:00")).timestamp()}
+        steps = {"failover decided": datetime.fromisoformat(takeover).timestamp()}
         for name, resource in self.resources.items():
             fmri = f"svc:/system/sundog/resource/{resource['type']}:{self.group},{name}"
             since = self.lab.exec(owner, ["svcprop", "-p", "restarter/state_timestamp", fmri]).stdout

@@ -64,7 +64,7 @@ def follow(offset: int, code: str, groups: Sequence[str]) -> None:
             continue
         if entry["severity"] in ("error", "critical"):
             sys.exit(entry["text"])
-        at = datetime.fromisoformat(entry["time"].replace("Z", "+00:00")).timestamp()
+        at = datetime.fromisoformat(entry["time"]).timestamp()
         if entry["code"] == "GROUP-STARTING":
             print("began", at)
         for step, (_, ended_s_ago) in entry.get("steps", {}).items():

@@ -119,7 +119,7 @@ def test_acknowledged_writes_are_kept_unless_an_operator_accepts_their_loss(tmp_
         assert refused.returncode == 1 and "only stale devices" in refused.stderr
         preview = json.loads(site.sundog(first, "group online tcp --accept-loss --dry-run --json").stdout)
         assert preview["changed"] is False and preview["stale"][0]["devices"] == [B]
-        written_at = datetime.fromisoformat(preview["stale"][0]["last_written"].replace("Z", "+00:00"))
+        written_at = datetime.fromisoformat(preview["stale"][0]["last_written"])
         assert 0 <= (datetime.now(timezone.utc) - written_at).total_seconds() < 900
         assert site.digest(B) == untouched
 

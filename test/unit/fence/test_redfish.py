@@ -231,26 +231,12 @@ def test_ca_issued_certificate_is_trusted_directly_or_through_its_ca(
     assert device(trusted if trusted == "unchecked" else certificates / trusted).status(5) == ON
 
 
-def test_pinned_certificate_is_compared_directly_if_openssl_insists_on_dates(
-    device: Any, service: Service, certificates: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(pinned_tls, "_NO_CHECK_TIME", 0)  # OpenSSL 1.0.2 ignores the flag
-    assert device(certificates / "bmc.pem").status(5) == ON
-    with pytest.raises(FenceFailed, match="ca.pem has the server's own certificate"):
-        device(certificates / "ca.pem").status(5)
-    with pytest.raises(FenceFailed, match="does not match"):
-        device(certificates / "other.pem").status(5)
-
-
-def test_certificate_that_is_commented_out_is_not_pinned(
-    device: Any, service: Service, certificates: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(pinned_tls, "_NO_CHECK_TIME", 0)
+def test_certificate_that_is_commented_out_is_not_pinned(certificates: Path, tmp_path: Path) -> None:
     withdrawn = "".join(f"#{line}\n" for line in (certificates / "bmc.pem").read_text().splitlines())
+    authority = (certificates / "ca.pem").read_text()
     for text in (withdrawn, withdrawn.replace("\n#", "\n")):  # every line, or only the first
-        (tmp_path / "trusted.pem").write_text(text + (certificates / "ca.pem").read_text())
-        with pytest.raises(FenceFailed, match="does not match"):
-            device(tmp_path / "trusted.pem").status(5)
+        (tmp_path / "trusted.pem").write_text(text + authority)
+        assert pinned_tls.read_certificates(str(tmp_path / "trusted.pem")) == [ssl.PEM_cert_to_DER_cert(authority)]
 
 
 def test_server_without_a_certificate_does_not_pass_for_the_pinned_one(

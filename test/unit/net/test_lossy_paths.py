@@ -19,7 +19,6 @@ from sundog.replicad.context import ServiceSettings
 from sundog.replicad.service import ReplicationService
 from sundog.replication.duties import ReplicaPeer
 from sundog.replication.transport.channel import ChannelBroken
-from sundog.system.async_wait import wait_for
 from unit.ports import free_port
 
 pytestmark = pytest.mark.slow
@@ -181,7 +180,7 @@ def test_requests_leave_the_link_and_report_it_until_it_is_repaired(port, direct
             await until(lambda: not client.paths.lossy)
 
     with contextlib.closing(SmallWritesOnly(port, direction)) as proxy:
-        asyncio.run(wait_for(scene(proxy), PATIENCE_S))
+        asyncio.run(asyncio.wait_for(scene(proxy), PATIENCE_S))
 
 
 def test_the_only_link_still_carries_small_requests_and_large_ones_name_the_mtu(port):
@@ -196,7 +195,7 @@ def test_the_only_link_still_carries_small_requests_and_large_ones_name_the_mtu(
             assert await client.ask("n2", {"text": "small"}, PATIENCE_S)
 
     with contextlib.closing(SmallWritesOnly(port, "to server")):
-        asyncio.run(wait_for(scene(), PATIENCE_S))
+        asyncio.run(asyncio.wait_for(scene(), PATIENCE_S))
 
 
 def test_a_configuration_is_fetched_over_the_next_link(port, monkeypatch):

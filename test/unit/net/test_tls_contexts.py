@@ -1,4 +1,4 @@
-"""No TLS context accepts TLS 1.0 or 1.1 by accident, even with the OpenSSL 1.0.2 of early Solaris 11.4."""
+"""No TLS context accepts TLS 1.0 or 1.1 by accident."""
 
 import re
 import ssl
@@ -10,14 +10,9 @@ import sundog
 from sundog.net import tls_contexts
 
 
-@pytest.mark.filterwarnings("ignore::DeprecationWarning")
 @pytest.mark.parametrize("name", [name for name in vars(tls_contexts) if name.startswith("create_")])
-def test_old_versions_are_refused_with_and_without_minimum_version(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    create = getattr(tls_contexts, name)
-    assert create().minimum_version == ssl.TLSVersion.TLSv1_2
-    monkeypatch.setattr(ssl.SSLContext, "minimum_version", None)  # a plain attribute, as with OpenSSL 1.0.2
-    options = create().options
-    assert options & ssl.OP_NO_TLSv1 and options & ssl.OP_NO_TLSv1_1
+def test_old_versions_are_refused(name: str) -> None:
+    assert getattr(tls_contexts, name)().minimum_version == ssl.TLSVersion.TLSv1_2
 
 
 def test_contexts_are_created_in_two_places_only() -> None:

@@ -110,7 +110,7 @@ def _alert(message: Message, severity: str, now: float, ends_at: float) -> dict[
 
 def _began(message: Message, default: float) -> float:
     try:
-        return datetime.fromisoformat(str(message.facts.get("began")).replace("Z", "+00:00")).timestamp()
+        return datetime.fromisoformat(str(message.facts.get("began"))).timestamp()
     except ValueError:
         return default
 

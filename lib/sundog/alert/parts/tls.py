@@ -20,6 +20,8 @@ class Certificate(Field):
 
 def context(certificate: str) -> Any:
     """Return an SSLContext. `trusted` uses this host's trust store. Raises ConfigProblem."""
+    import ssl
+
     from sundog.net import tls_contexts
 
     if certificate == "any":
@@ -31,7 +33,7 @@ def context(certificate: str) -> Any:
             msg("certificate file {certificate}: {error}", certificate=certificate, error=strerror(error)),
             msg("the file must exist on every node, in PEM format"),
         ) from None
-    verified.verify_flags |= tls_contexts.PARTIAL_CHAIN
+    verified.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
     return verified
 
 

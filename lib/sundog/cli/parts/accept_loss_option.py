@@ -109,5 +109,5 @@ def _describe_replica(replica: ReplicaLoss) -> str:
 
 
 def _age(instant: str) -> str:
-    at = datetime.fromisoformat(instant.replace("Z", "+00:00"))
+    at = datetime.fromisoformat(instant)
     return formatting.format_age(max((runtime.current().utc_now() - at).total_seconds(), 0))

@@ -25,7 +25,6 @@ from sundog.console.coordinator_connections import (
     RequestNotSent,
     Streams,
     describe_error,
-    wait_with_timeout,
 )
 from sundog.messages import msg
 from sundog.net import tls_contexts
@@ -135,7 +134,7 @@ class AddedClusters:
         """Return the PEM certificate that a server presents, and send it nothing. Raise `EndpointUnreachable`."""
         unverified = tls_contexts.create_unverified_context()
         try:
-            _, writer = await wait_with_timeout(_connect(url, unverified, self._networks), CONNECT_TIMEOUT_S)
+            _, writer = await asyncio.wait_for(_connect(url, unverified, self._networks), CONNECT_TIMEOUT_S)
         except (OSError, asyncio.TimeoutError) as error:
             raise EndpointUnreachable(
                 msg("{url} does not respond: {error}", url=url, error=describe_error(error)),

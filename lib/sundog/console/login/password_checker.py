@@ -21,7 +21,6 @@ from sundog.errors import SundogError
 from sundog.json_lines import encode_line
 from sundog.messages import msg
 from sundog.solaris.rbac import peer_uid
-from sundog.system.async_wait import wait_for
 from sundog.system.log import log
 
 CHECK_TIMEOUT_S = 30
@@ -89,7 +88,7 @@ class PasswordChecker:
             reader, writer = await asyncio.open_unix_connection(self._path)
             with closing(writer):
                 writer.write(encode_line(request))
-                return json.loads(await wait_for(reader.readline(), CHECK_TIMEOUT_S))
+                return json.loads(await asyncio.wait_for(reader.readline(), CHECK_TIMEOUT_S))
         except (OSError, ValueError, asyncio.TimeoutError):
             raise SundogError(
                 msg("PAM did not respond"),

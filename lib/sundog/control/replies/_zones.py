@@ -1,9 +1,8 @@
 """Replies about one zone."""
 
-from typing import Annotated, Optional, TypedDict
+from typing import Annotated, NotRequired, Optional, TypedDict
 
 from sundog.control.replies.common import Reply
-from sundog.control.replies.optional import NotRequired
 
 
 class CounterSample(TypedDict):

@@ -1,9 +1,8 @@
 """Replies about alerts, and about the events of linked clusters."""
 
-from typing import Annotated, Optional, TypedDict
+from typing import Annotated, NotRequired, Optional, TypedDict
 
 from sundog.control.replies.common import ChangedReply, Reply
-from sundog.control.replies.optional import NotRequired
 
 
 class AlertRow(TypedDict):

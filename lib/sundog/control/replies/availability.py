@@ -1,9 +1,8 @@
 """Replies about the availability of groups."""
 
-from typing import Annotated, Optional, TypedDict
+from typing import Annotated, NotRequired, Optional, TypedDict
 
 from sundog.control.replies.common import Reply
-from sundog.control.replies.optional import NotRequired
 
 
 class GroupStandbys(TypedDict):

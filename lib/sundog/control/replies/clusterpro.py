@@ -1,9 +1,8 @@
 """Replies for CLUSTERPRO's commands."""
 
-from typing import Annotated, TypedDict
+from typing import Annotated, NotRequired, TypedDict
 
 from sundog.control.replies.common import Reply
-from sundog.control.replies.optional import NotRequired
 from sundog.control.replies.status import ClusterStatus
 
 

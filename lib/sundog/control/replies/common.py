@@ -1,8 +1,7 @@
 """Replies and parts of replies that several subjects share."""
 
-from typing import Annotated, Literal, Optional, TypedDict
+from typing import Annotated, Literal, NotRequired, Optional, TypedDict
 
-from sundog.control.replies.optional import NotRequired
 from sundog.json_types import Plain
 
 

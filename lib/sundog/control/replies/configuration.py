@@ -1,11 +1,10 @@
 """Replies about the configuration and its versions."""
 
-from typing import Annotated, Optional, TypedDict
+from typing import Annotated, NotRequired, Optional, TypedDict
 
 from sundog.control.replies.common import LayoutFailure, Reply, TextReply
 from sundog.control.replies.forecasts import ReadinessFinding
 from sundog.control.replies.groups import MethodLog
-from sundog.control.replies.optional import NotRequired
 
 
 class AutomaticRollback(TypedDict):

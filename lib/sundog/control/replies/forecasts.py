@@ -1,9 +1,8 @@
 """Replies of operations that look ahead and change nothing."""
 
-from typing import Annotated, Optional, TypedDict
+from typing import Annotated, NotRequired, Optional, TypedDict
 
 from sundog.control.replies.common import Reply
-from sundog.control.replies.optional import NotRequired
 from sundog.json_types import Plain
 
 

@@ -1,11 +1,10 @@
 """Replies about single groups and their resources."""
 
-from typing import Annotated, Optional, TypedDict
+from typing import Annotated, NotRequired, Optional, TypedDict
 
 from sundog.control.replies.availability import GroupStandbys, PeriodFigures
 from sundog.control.replies.common import CheckStatus, MonitorStatus, Reply, StateCause, TextReply, UnsupportedOperation
 from sundog.control.replies.drills import NodeDrillInfo
-from sundog.control.replies.optional import NotRequired
 from sundog.control.replies.replicas import CopyHistoryInfo, ReplicaInfo
 
 

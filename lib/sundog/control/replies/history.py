@@ -1,10 +1,9 @@
 """Replies from the journal and the cluster history."""
 
-from typing import Annotated, Optional, TypedDict
+from typing import Annotated, NotRequired, Optional, TypedDict
 
 from sundog.control.replies.common import Reply
 from sundog.control.replies.groups import MethodLog
-from sundog.control.replies.optional import NotRequired
 from sundog.control.replies.status import HealthProblem
 from sundog.json_types import Plain
 

@@ -1,9 +1,8 @@
 """The reply of the operation `inventory`: what each node could contribute to a group."""
 
-from typing import Annotated, TypedDict
+from typing import Annotated, NotRequired, TypedDict
 
 from sundog.control.replies.common import Reply
-from sundog.control.replies.optional import NotRequired
 
 
 class HostPool(TypedDict):

@@ -1,9 +1,8 @@
 """Replies to SMF methods and to monitord."""
 
-from typing import Annotated, TypedDict
+from typing import Annotated, NotRequired, TypedDict
 
 from sundog.control.replies.common import Reply
-from sundog.control.replies.optional import NotRequired
 
 
 class ReplicaTerms(TypedDict):

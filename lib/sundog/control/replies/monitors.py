@@ -1,9 +1,8 @@
 """Replies about monitors."""
 
-from typing import Annotated, Optional, TypedDict
+from typing import Annotated, NotRequired, Optional, TypedDict
 
 from sundog.control.replies.common import MonitorStatus, Reply, UnavailableStatus
-from sundog.control.replies.optional import NotRequired
 
 
 class MonitorRow(MonitorStatus):

@@ -1,9 +1,8 @@
 """Replies about single nodes: their drain, their silence, their addresses and their usage."""
 
-from typing import Annotated, Optional, TypedDict
+from typing import Annotated, NotRequired, Optional, TypedDict
 
 from sundog.control.replies.common import Reply
-from sundog.control.replies.optional import NotRequired
 
 
 class DrainedGroup(TypedDict):

@@ -1,10 +1,9 @@
 """Replies that coordinators send to each other."""
 
-from typing import Annotated, Optional, TypedDict
+from typing import Annotated, NotRequired, Optional, TypedDict
 
 from sundog.control.replies.common import Reply
 from sundog.control.replies.groups import StaleDevices
-from sundog.control.replies.optional import NotRequired
 from sundog.json_types import Plain
 
 

@@ -1,9 +1,8 @@
 """Replies about voters, heartbeat links and fencing."""
 
-from typing import Annotated, Optional, TypedDict
+from typing import Annotated, NotRequired, Optional, TypedDict
 
 from sundog.control.replies.common import ChangedReply, FenceDeviceStatus, Reply
-from sundog.control.replies.optional import NotRequired
 
 
 class VoterStatus(TypedDict):

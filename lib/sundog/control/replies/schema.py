@@ -1,8 +1,7 @@
 """Reads the fields of the reply types, and converts the types to JSON Schema (draft 2020-12)."""
 
-from typing import Any, Iterable, Literal, NamedTuple, Union, get_args, get_origin
+from typing import Any, Iterable, Literal, NamedTuple, NotRequired, Union, get_args, get_origin
 
-from sundog.control.replies.optional import MAY_BE_ABSENT
 from sundog.control.replies.table import OPEN_TYPES
 from sundog.json_types import Plain
 
@@ -25,8 +24,9 @@ def list_fields(record: type) -> list[ReplyField]:
     """Return the fields of a TypedDict, the inherited ones first."""
     fields = []
     for name, annotated in record.__annotations__.items():
-        annotation, description, *marks = get_args(annotated)
-        fields.append(ReplyField(name, annotation, description, MAY_BE_ABSENT not in marks))
+        is_required = get_origin(annotated) is not NotRequired
+        annotation, description = get_args(annotated if is_required else get_args(annotated)[0])
+        fields.append(ReplyField(name, annotation, description, is_required))
     return fields
 
 

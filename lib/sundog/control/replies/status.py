@@ -1,11 +1,10 @@
 """The status of the cluster."""
 
-from typing import Annotated, Optional, TypedDict, Union
+from typing import Annotated, NotRequired, Optional, TypedDict, Union
 
 from sundog.control.replies._patching import PatchStatus
 from sundog.control.replies.common import FenceDeviceStatus, LayoutFailure, MonitorStatus, Reply, UnsupportedOperation
 from sundog.control.replies.groups import GroupStatus
-from sundog.control.replies.optional import NotRequired
 
 
 class NodeLiveness(TypedDict):

@@ -27,7 +27,6 @@ from sundog.journal.writer import Entry
 from sundog.json_types import Answer
 from sundog.messages import msg
 from sundog.peer_requests import PeerClient, PeerTooOld
-from sundog.system.async_wait import wait_for
 
 #: The versions of one failover follow each other quickly, and are fetched together.
 _BATCH_DELAY_S = 0.3
@@ -45,7 +44,7 @@ _EARLIER_VERSION_ERRORS = (PeerTooOld.code, UNKNOWN_OP, Refused.code)
 
 async def _run_with_timeout(work: Awaitable[bool], limit_s: float) -> None:
     with contextlib.suppress(asyncio.TimeoutError):
-        await wait_for(work, limit_s)
+        await asyncio.wait_for(work, limit_s)
 
 
 class HistorySync:

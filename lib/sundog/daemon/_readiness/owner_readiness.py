@@ -34,7 +34,6 @@ from sundog.health.problem import Problem
 from sundog.messages import msg
 from sundog.resource._callers.preflight import ON_OWNER, GroupCheck
 from sundog.system import host_speed
-from sundog.system.async_wait import wait_for
 
 _POLL_S = 2.0
 #: A new finding may come from a command that an operator has not finished, or from a zone that reboots.
@@ -111,7 +110,7 @@ class OwnerReadiness:
         late = []
         try:
             if due:
-                await wait_for(self._shared.join(due), within_s)
+                await asyncio.wait_for(self._shared.join(due), within_s)
         except asyncio.TimeoutError:
             late = [self._describe_late(within_s)]
         for name in () if late else due:
@@ -169,7 +168,7 @@ class OwnerReadiness:
                 group, ON_OWNER, only=[resource for resource in group.resources if resource.name in names]
             )
             with contextlib.suppress(asyncio.TimeoutError, SundogError):
-                await wait_for(self._run([check]), _REFRESH_TIMEOUT_S)
+                await asyncio.wait_for(self._run([check]), _REFRESH_TIMEOUT_S)
 
     def list_problems(self) -> Iterator[Problem]:
         daemon = self._daemon

@@ -21,7 +21,6 @@ from sundog.errors import SundogError
 from sundog.health.health_check_problems import describe_zone_edit
 from sundog.health.problem import Problem
 from sundog.messages import msg
-from sundog.system.async_wait import wait_for
 
 if TYPE_CHECKING:
     from sundog.resource.parts._zone.zone_edits import ZoneEdit
@@ -59,7 +58,7 @@ class ZoneEditWatch:
         """Return the edits in each of these groups. A check that is late has its earlier findings."""
         with contextlib.suppress(asyncio.TimeoutError):
             if any(map(self._list_zones, names)):
-                await wait_for(self._shared.join(names), _FRESH_TIMEOUT_S)
+                await asyncio.wait_for(self._shared.join(names), _FRESH_TIMEOUT_S)
         return {name: self._list_findings(name) for name in names}
 
     async def read(self, zone: Resource, discarded: str = "") -> ZoneEdit:

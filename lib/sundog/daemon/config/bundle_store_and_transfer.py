@@ -31,7 +31,6 @@ from sundog.net.tcp.certificate import TemporaryCertificate, create_certificate
 from sundog.net.tcp.connection_limits import HandshakeLimiter, peer_address
 from sundog.peer_requests import REQUEST, await_next_request
 from sundog.records import dataclass
-from sundog.system.async_wait import wait_for
 
 _MAX_BUNDLE_BYTES = MAX_MESSAGE_BYTES
 _TIMEOUT_S = 5.0
@@ -288,7 +287,7 @@ class BundleServer:
             packed = await in_thread(self.loop, bundle.packed)
         else:
             packed = bundle.packed()
-        await wait_for(write(len(packed).to_bytes(4, "big") + packed), _transfer_timeout_s(len(packed)))
+        await asyncio.wait_for(write(len(packed).to_bytes(4, "big") + packed), _transfer_timeout_s(len(packed)))
 
 
 def _transfer_timeout_s(size: int) -> float:
@@ -318,10 +317,10 @@ async def fetch_bundle(addresses: list[tuple[str, int]], key: bytes, digest: str
 
 
 async def _fetch_from(address: str, port: int, key: bytes, digest: bytes) -> bytes:
-    reader, writer = await wait_for(asyncio.open_connection(address, port), _TIMEOUT_S)
+    reader, writer = await asyncio.wait_for(asyncio.open_connection(address, port), _TIMEOUT_S)
     try:
-        stream, size = await wait_for(_request_bundle(reader, writer, key, digest), _TIMEOUT_S)
-        return await wait_for(stream.readexactly(size), _transfer_timeout_s(size))
+        stream, size = await asyncio.wait_for(_request_bundle(reader, writer, key, digest), _TIMEOUT_S)
+        return await asyncio.wait_for(stream.readexactly(size), _transfer_timeout_s(size))
     finally:
         writer.close()
 

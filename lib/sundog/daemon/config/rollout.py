@@ -52,7 +52,6 @@ from sundog.errors import ConfigProblem, SundogError
 from sundog.json_types import Answer
 from sundog.messages import msg
 from sundog.system import host_speed
-from sundog.system.async_wait import wait_for
 
 _RETRY_S = 1.0
 _MAX_START_DELAY_S = 10.0  # after this time, starts that wait for instances are left to other nodes
@@ -321,7 +320,7 @@ class ConfigRollout:
         while self.cluster.digest != digest and self.loop.time() < until:
             self._activated.clear()
             try:
-                await wait_for(self._activated.wait(), until - self.loop.time())
+                await asyncio.wait_for(self._activated.wait(), until - self.loop.time())
             except asyncio.TimeoutError:
                 break
         return self.ledger().config_version

@@ -37,7 +37,6 @@ from sundog.incident.start_stop_durations import GroupDurations
 from sundog.messages import msg
 from sundog.peer_requests import PeerClient
 from sundog.system import host_speed
-from sundog.system.async_wait import wait_for
 
 PreviewFields = dict[str, Any]
 #: Each search for blocking processes starts processes on the group's node.
@@ -228,7 +227,7 @@ async def blockers_by_group(
     async def blockers_of(name: str) -> list[str]:
         within_s = host_speed.scale(_BLOCKERS_TIMEOUT_S)
         try:
-            return await wait_for(ask_owner(name), within_s)
+            return await asyncio.wait_for(ask_owner(name), within_s)
         except asyncio.TimeoutError:
             return [describe_unchecked(name, within_s)]
 

@@ -43,7 +43,6 @@ from sundog.resource._callers.needed_facets import list_missing_facets
 from sundog.resource._callers.platform_limits import describe_host_limits
 from sundog.resource._callers.preflight import ON_OWNER, GroupCheck
 from sundog.system import host_speed
-from sundog.system.async_wait import wait_for
 
 #: Listing the pools reads every disk of a host.
 CHECK_TIMEOUT_S = 60.0
@@ -223,7 +222,7 @@ async def limit_check_time(
     """Wait for a check of this node. Raises SundogError."""
     seconds = min(host_speed.scale(limit_s or CHECK_TIMEOUT_S), within_s or float("inf"))
     try:
-        return await wait_for(check, seconds)
+        return await asyncio.wait_for(check, seconds)
     except asyncio.TimeoutError:
         raise SundogError(
             msg("the checks on {node} did not finish within {seconds:g} s", node=node, seconds=seconds),

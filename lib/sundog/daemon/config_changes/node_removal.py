@@ -92,7 +92,6 @@ class NodeRemoval:
     async def __aexit__(self, *_: object) -> None:
         if self._renewal_task is not None:
             self._renewal_task.cancel()
-            self._renewal_task = None  # before Python 3.12 wait_for may lose a cancellation
         if self._requested and self._daemon.node.ledger.config_digest != self._new.digest:
             self._daemon.start_task(self._cancel())
 
@@ -132,7 +131,7 @@ class NodeRemoval:
 
     async def _renew(self) -> None:
         """Keep the request alive while other groups stop for the change. The final request reports any refusal."""
-        while self._renewal_task is not None:
+        while True:
             await asyncio.sleep(_RENEW_S)
             with suppress(NotPermitted):
                 await self._request_removal()

@@ -28,7 +28,6 @@ from sundog.daemon.tasks import SharedCheck
 from sundog.errors import NotPermitted
 from sundog.messages import msg
 from sundog.system import host_speed
-from sundog.system.async_wait import wait_for
 
 #: Together with the wait for the leader, this must fit into a client's timeout.
 _TIMEOUT_S = 8.0
@@ -56,7 +55,7 @@ async def check_before_request(daemon: PreflightContext, request: str, name: str
     if request == "restart":
         checks.append(check_owners(daemon, [name, *dependent_stops.list_dependents(groups, name)]))
     with suppress(NotPermitted, asyncio.TimeoutError):
-        await wait_for(asyncio.gather(*checks), _TIMEOUT_S)
+        await asyncio.wait_for(asyncio.gather(*checks), _TIMEOUT_S)
     return unchecked
 
 
@@ -200,7 +199,7 @@ class TargetChecker:
             daemon.readiness.of_owner.check_now(own, OWNER_PLANNING_TIMEOUT_S, reuses_recent=is_requested),
         )
         try:
-            found, _ = await wait_for(checks, _TIMEOUT_S if is_failing else None)
+            found, _ = await asyncio.wait_for(checks, _TIMEOUT_S if is_failing else None)
         except asyncio.TimeoutError:
             return ""
         daemon.readiness.report()  # so that the leader has the owner's findings when it learns of an abort

@@ -28,7 +28,6 @@ from sundog.health.problem import join_names
 from sundog.messages import msg
 from sundog.secret.credential_files import credential_files_of
 from sundog.system._trusted_output import quote_trusted
-from sundog.system.async_wait import wait_for
 from sundog.system.run import CommandNotRun
 
 #: The wait for a device's thread beyond the device's own timeout. The thread is then abandoned.
@@ -157,7 +156,7 @@ class DeviceAccess:
 
             timeout_s = level.timeout_s * (2 if device.resumes else 1) + _GRACE_S
             try:
-                return await wait_for(in_thread(self.loop, use), timeout_s)
+                return await asyncio.wait_for(in_thread(self.loop, use), timeout_s)
             finally:
                 for sighting in tuple(device.sightings):
                     self.on_sighting(node, level, sighting)

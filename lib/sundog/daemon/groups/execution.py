@@ -77,7 +77,6 @@ from sundog.scripts.variables import (
     ScriptVariables,
 )
 from sundog.system import host_speed
-from sundog.system.async_wait import wait_for
 from sundog.units import STOPPED, WAITING, Unit, UnitStates, UnitStatus
 
 LogFunction = Callable[..., None]
@@ -397,7 +396,7 @@ class GroupRunner:
         definition = track.group
         try:
             query = self._shutdown_query.is_stopped_by_shutdown(definition.unit)
-            is_shutdown = await wait_for(query, _SHUTDOWN_QUERY_TIMEOUT_S)
+            is_shutdown = await asyncio.wait_for(query, _SHUTDOWN_QUERY_TIMEOUT_S)
         except (SundogError, asyncio.TimeoutError):  # the stop matters more than its cause
             is_shutdown = self.shutting_down.is_set()
         if not is_shutdown:

@@ -24,7 +24,6 @@ from sundog.messages import msg
 from sundog.resource.parts._pool.pool_device_survey import DeviceSurvey, PoolSurveyor, survey_pools
 from sundog.solaris.storage import pool_disk_cache
 from sundog.system import host_speed
-from sundog.system.async_wait import wait_for
 from sundog.system.run import Run
 from sundog.units import RUNNING, Unit
 
@@ -110,7 +109,7 @@ class PoolDeviceRecorder:
         is_starting = self._group_runner.tracks[group].is_starting
         check = self._check_of_started.join([unit]) if is_starting else self._check({unit})
         try:
-            pool = (await wait_for(asyncio.shield(check), RECORD_TIMEOUT_S)).get(unit)
+            pool = (await asyncio.wait_for(asyncio.shield(check), RECORD_TIMEOUT_S)).get(unit)
         except asyncio.TimeoutError:
             return
         if pool is not None:

@@ -20,7 +20,6 @@ from sundog.core.vote import voters
 from sundog.daemon.handover.move_groups_at_shutdown import HandoverContext, hand_over_groups
 from sundog.errors import NotPermitted
 from sundog.messages import msg
-from sundog.system.async_wait import wait_for
 
 _ROUND_TIMEOUTS = 1.2  # times timing.timeout: after that, a node that has exited is known to be silent
 _REPLY_TIMEOUTS = 2  # times timing.timeout: after that long without a leader, no node has a lease to lose
@@ -103,7 +102,7 @@ async def _query_leader(daemon: HandoverContext) -> Optional[str]:
     """
     while True:
         try:
-            answer = await wait_for(
+            answer = await asyncio.wait_for(
                 daemon.request(QueryShutdown(daemon.name)), _REPLY_TIMEOUTS * daemon.cluster.timing.timeout_s
             )
             return str(answer["text"])

@@ -22,7 +22,6 @@ from sundog.daemon.protection.failfast_settings import FailfastSettings
 from sundog.errors import NotPermitted
 from sundog.messages import join, msg
 from sundog.system import host_speed
-from sundog.system.async_wait import wait_for
 
 _REPLY_TIMEOUT_S = 5.0
 _LEDGER_LAG_S = 3.0  # after this time, a request that the leader has accepted is in this node's ledger
@@ -195,12 +194,12 @@ async def _request_handover(daemon: HandoverContext, group: str) -> None:
     """Request a graceful handover, or a forced one if the host shuts down. Raises NotPermitted or TimeoutError."""
     if not daemon.group_runner.shutting_down.is_set():
         try:
-            await wait_for(daemon.request(HandOverGroup(group)), _REPLY_TIMEOUT_S)
+            await asyncio.wait_for(daemon.request(HandOverGroup(group)), _REPLY_TIMEOUT_S)
             return
         except NotPermitted as refused:
             if refused.code != codes.UNKNOWN_REQUEST:
                 raise  # otherwise the leader has an earlier version, which only knows the forced handover
-    await wait_for(daemon.request(HandOverGroup(group, force=True)), _REPLY_TIMEOUT_S)
+    await asyncio.wait_for(daemon.request(HandOverGroup(group, force=True)), _REPLY_TIMEOUT_S)
 
 
 def _suspension_reason(daemon: HandoverContext, group: str) -> str:

@@ -25,7 +25,6 @@ from sundog.messages import msg
 from sundog.platforms.hold_files import HoldFiles
 from sundog.platforms.service_manager import StartRecord
 from sundog.system import host_speed
-from sundog.system.async_wait import wait_for
 from sundog.units import DEGRADED, FAILED, RUNNING, STOPPED, WAITING, UnitStatus
 
 READ_INTERVAL_S = 1.0
@@ -99,7 +98,7 @@ class HostServices:
         is_read = asyncio.Event()
         if self.read_if_older(self._daemon.loop.time(), is_read.set):
             with contextlib.suppress(asyncio.TimeoutError):
-                await wait_for(is_read.wait(), _CATCH_UP_S)
+                await asyncio.wait_for(is_read.wait(), _CATCH_UP_S)
 
     async def _read_loop(self) -> None:
         loop = self._daemon.loop

@@ -20,7 +20,6 @@ from sundog.errors import SundogError
 from sundog.monitord.check_fingerprints import is_per_host, monitor_key, read_verified
 from sundog.monitord.health_state import DOUBTED
 from sundog.peer_requests import PeerClient
-from sundog.system.async_wait import wait_for
 
 #: The pause between attempts to save and to reach other nodes doubles from the first value up to the second.
 _FIRST_PAUSE_S = 0.5
@@ -118,7 +117,7 @@ class VerifiedMonitors:
             # The fixed pause batches the results of groups that start together.
             await asyncio.sleep(_FIRST_PAUSE_S)
             with contextlib.suppress(asyncio.TimeoutError):
-                await wait_for(self._wakeup.wait(), pause_s)
+                await asyncio.wait_for(self._wakeup.wait(), pause_s)
         self._is_syncing = False
 
     async def _save(self) -> None:

@@ -11,7 +11,6 @@ from sundog.daemon.replication.replica_status import ReplicaKnowledge, silent_se
 from sundog.errors import SundogError
 from sundog.messages import join, msg
 from sundog.replication.duties import CopyState
-from sundog.system.async_wait import wait_for
 
 #: Clients wait 30 s for a reply.
 TIMEOUT_S = 25.0
@@ -35,7 +34,7 @@ async def await_released_holds(daemon: Daemon, group: Group, asked_at: float) ->
         members = daemon.node.ledger.members
         nodes = [node for node in record.copy_nodes(group.nodes) if node in members and members[node].joined]
         with suppress(asyncio.TimeoutError):  # a node that does not reply is judged by its last report
-            await wait_for(daemon.replication.exchange.fetch(nodes), _FETCH_TIMEOUT_S)
+            await asyncio.wait_for(daemon.replication.exchange.fetch(nodes), _FETCH_TIMEOUT_S)
         obstacles = []
         for node in nodes:
             knowledge = daemon.replication.knowledge(group.name, node)

@@ -9,7 +9,6 @@ from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.messages import msg
-from sundog.system.async_wait import wait_for
 from sundog.system.run import run
 
 TIMEOUT_S = 300.0
@@ -41,7 +40,7 @@ async def _get_usage(call: ClientCall, here: bool) -> Answer:
 
     async def measure() -> Answer:
         try:
-            return {daemon.name: await wait_for(in_thread(daemon.loop, _read_usage), _USAGE_TIMEOUT_S)}
+            return {daemon.name: await asyncio.wait_for(in_thread(daemon.loop, _read_usage), _USAGE_TIMEOUT_S)}
         except (asyncio.TimeoutError, OSError, SundogError):
             return {}
 

@@ -25,7 +25,6 @@ from sundog.secret import redaction
 from sundog.system._known_secrets import list_known, remove
 from sundog.system._secret_scope import secrets_of
 from sundog.system._whole_lines import keep_end
-from sundog.system.async_wait import wait_for
 from sundog.text import printable, shorten
 
 MAX_LINES = 20
@@ -107,7 +106,7 @@ async def collect_output(daemon: Daemon, groups: Iterable[str]) -> dict[str, lis
 
     async def collect(group: str) -> None:
         with contextlib.suppress(asyncio.TimeoutError, ValueError, SundogError):
-            reply = await wait_for(_gather_logs(daemon, group, False), _CHANGE_TIMEOUT_S)
+            reply = await asyncio.wait_for(_gather_logs(daemon, group, False), _CHANGE_TIMEOUT_S)
             for log in reply["logs"]:
                 log.pop("logged_at", None)  # the incident has the same logs without it
             if reply["logs"]:

@@ -9,7 +9,6 @@ from sundog.failfast import sockets
 from sundog.failfast.server import RECORDED, REQUESTED, MappedDeadline
 from sundog.messages import msg, strerror
 from sundog.system import host_speed
-from sundog.system.async_wait import wait_for
 
 _RETRY_S = 0.25
 #: A shorter silence is not logged: failfast starts together with the coordinator, and an upgrade restarts it.
@@ -132,7 +131,7 @@ class DeadlineKeeper:
         answer: "asyncio.Future[bool]" = self.loop.create_future()
         self._waiting.append(answer)
         try:
-            return await wait_for(answer, wait_s)
+            return await asyncio.wait_for(answer, wait_s)
         except asyncio.TimeoutError:
             return self.acknowledged
         finally:

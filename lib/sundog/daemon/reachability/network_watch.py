@@ -41,7 +41,6 @@ from sundog.messages import msg, strerror
 from sundog.peer_requests import PeerClient
 from sundog.platforms.addresses import NextHop
 from sundog.system import host_speed
-from sundog.system.async_wait import wait_for
 
 RESPONDERS_FILE = "neighbours"
 ROUND_INTERVAL_S = 2.0
@@ -211,7 +210,7 @@ class NetworkWatch:
     async def renew_contacts(self) -> None:
         """Read the links for another node. A slow command must not withhold the other contacts from that node."""
         with contextlib.suppress(asyncio.TimeoutError):
-            await wait_for(self._read_links(), host_speed.scale(ROUND_INTERVAL_S))
+            await asyncio.wait_for(self._read_links(), host_speed.scale(ROUND_INTERVAL_S))
 
     async def _read_links(self) -> bool:
         """Return whether the state of the links is known now."""

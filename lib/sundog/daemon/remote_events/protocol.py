@@ -17,7 +17,6 @@ from sundog.json_lines import MalformedLine, decode_line, encode_line
 from sundog.message_codec import attach, restore
 from sundog.messages import msg, strerror
 from sundog.net.key_files import accepted_keys
-from sundog.system.async_wait import wait_for
 from sundog.text import clean
 
 #: The results of an event. After WAITING it is sent again.
@@ -84,7 +83,7 @@ def _parse_body(line: bytes) -> dict[str, Any]:
 async def send_event(address: str, port: int, key: bytes, event: RemoteEvent) -> EventResult:
     """Send an event and return its result. Raises SundogError if no signed result arrives."""
     try:
-        reader, writer = await wait_for(
+        reader, writer = await asyncio.wait_for(
             asyncio.open_connection(address, port, limit=MAX_LINE_BYTES), _CONNECT_TIMEOUT_S
         )
         try:
@@ -116,9 +115,9 @@ async def send_event(address: str, port: int, key: bytes, event: RemoteEvent) ->
 async def _exchange(
     reader: asyncio.StreamReader, writer: asyncio.StreamWriter, key: bytes, event: RemoteEvent
 ) -> tuple[bytes, bytes]:
-    greeted = await wait_for(reader.readline(), _CONNECT_TIMEOUT_S)
+    greeted = await asyncio.wait_for(reader.readline(), _CONNECT_TIMEOUT_S)
     if not greeted.startswith(_GREETING):
         raise ValueError(msg("the service on that port is not a Sundog cluster link"))
     line = sign_message(key, greeted, {**event._asdict(), "nonce": runtime.current().random_bytes(16).hex()})
     writer.write(line)
-    return line, await wait_for(reader.readline(), ACTION_TIMEOUT_S + 60)
+    return line, await asyncio.wait_for(reader.readline(), ACTION_TIMEOUT_S + 60)

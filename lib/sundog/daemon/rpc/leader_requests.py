@@ -8,7 +8,6 @@ from sundog.core.messages import effects, events, request_codec
 from sundog.core.messages.requests import LeaderRequest
 from sundog.errors import NotPermitted
 from sundog.messages import msg
-from sundog.system.async_wait import wait_for
 
 _REPLY_TIMEOUT_S = 18.0
 
@@ -37,7 +36,7 @@ class LeaderClient:
         self._pending[request_id] = future
         self.submit(events.Requested(request_id, request))
         try:
-            reply = await wait_for(future, _REPLY_TIMEOUT_S)
+            reply = await asyncio.wait_for(future, _REPLY_TIMEOUT_S)
         except asyncio.TimeoutError:
             raise NotPermitted(
                 msg(

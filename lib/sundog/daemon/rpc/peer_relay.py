@@ -12,7 +12,6 @@ from sundog.json_types import Answer
 from sundog.messages import msg
 from sundog.net.tcp._path_health import ECHO_KEY
 from sundog.net.tcp.node_tls import TlsStream
-from sundog.system.async_wait import wait_for
 
 MAX_CONCURRENT = 32
 _TRANSFER_TIMEOUT_S = 30.0
@@ -54,7 +53,7 @@ class PeerRelay:
                 *peer_requests.CONNECTION_ERRORS
             ):  # The requesting node reports a broken connection.
                 await peer_requests.write(connection, {"ok": True})
-                request = await wait_for(peer_requests.read(connection), _TRANSFER_TIMEOUT_S)
+                request = await asyncio.wait_for(peer_requests.read(connection), _TRANSFER_TIMEOUT_S)
                 write = peer_requests.write
                 if ECHO_KEY in request:
                     reply = request
@@ -64,8 +63,8 @@ class PeerRelay:
                     reply = await _forward_while_connected(self._peers, request, connection)
                     write = peer_requests.write_with_ids
                 else:
-                    reply = await wait_for(self._forward(request), peer_requests.MAX_TIMEOUT_S)
-                await wait_for(write(connection, reply), _TRANSFER_TIMEOUT_S)
+                    reply = await asyncio.wait_for(self._forward(request), peer_requests.MAX_TIMEOUT_S)
+                await asyncio.wait_for(write(connection, reply), _TRANSFER_TIMEOUT_S)
                 return True
             return False
         finally:

@@ -29,7 +29,6 @@ from sundog.messages import msg
 from sundog.resource._callers.activity_checks import can_take_over_copy, has_activity_check
 from sundog.resource._callers.observation import Evidence, Presence
 from sundog.system import host_speed
-from sundog.system.async_wait import wait_for
 from sundog.units import RUNNING
 
 #: A method waits 15 s for a reply, so it is told after this long to ask again.
@@ -216,6 +215,6 @@ class EarlyCopies:
     @staticmethod
     async def _check(check: Awaitable[Optional[bool]], within_s: float) -> Optional[bool]:
         try:
-            return await wait_for(check, host_speed.scale(within_s))
+            return await asyncio.wait_for(check, host_speed.scale(within_s))
         except (asyncio.TimeoutError, SundogError):
             return None

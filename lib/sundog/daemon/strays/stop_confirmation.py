@@ -21,7 +21,6 @@ from sundog.daemon.strays.probe_trust import probe_key
 from sundog.errors import NotPermitted
 from sundog.messages import join, msg
 from sundog.resource._callers.activity_checks import probe_command
-from sundog.system.async_wait import wait_for
 
 #: A server may still respond for a moment after its stop command has returned.
 GRACE_S = 3.0
@@ -139,7 +138,7 @@ class StopConfirmer:
     ) -> Optional[bool]:
         """Record and return whether another copy runs. An unknown result neither withdraws nor renews a report."""
         try:
-            is_positive = await wait_for(self._stays_positive(resource), within_s)
+            is_positive = await asyncio.wait_for(self._stays_positive(resource), within_s)
         except asyncio.TimeoutError:
             is_positive = None
         if is_positive is None:

@@ -6,7 +6,6 @@ from typing import Any, Awaitable, TypeVar
 
 from sundog.messages import msg
 from sundog.net.tcp._admission import Admission, ListAddresses
-from sundog.system.async_wait import wait_for
 
 T = TypeVar("T")
 
@@ -37,7 +36,7 @@ class HandshakeLimiter:
         self._admission.begin(address)
         is_authenticated = False
         try:
-            result = await wait_for(proof, AUTH_TIMEOUT_S)
+            result = await asyncio.wait_for(proof, AUTH_TIMEOUT_S)
             is_authenticated = True
             return result
         finally:

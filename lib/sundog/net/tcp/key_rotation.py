@@ -13,7 +13,6 @@ from typing import Iterable
 from sundog.net.key_files import ClusterKey, accepted_keys
 from sundog.net.tcp import node_tls
 from sundog.net.tcp.certificate import unverified_client_context
-from sundog.system.async_wait import wait_for
 
 #: How a coordinator treats a key. The answer is `UNKNOWN` for a coordinator of the first release or without openssl.
 SPEAKS = "speaks"
@@ -41,7 +40,7 @@ async def query_key_state(endpoints: Iterable[tuple[str, int]], key: bytes, new:
     """Return how the coordinator at any of these addresses treats the key `new`. `key` is this host's current key."""
     for address, port in endpoints:
         try:
-            return await wait_for(_query_address(address, port, key, new), _TIMEOUT_S)
+            return await asyncio.wait_for(_query_address(address, port, key, new), _TIMEOUT_S)
         except (OSError, asyncio.TimeoutError, asyncio.IncompleteReadError):
             continue
     return SILENT

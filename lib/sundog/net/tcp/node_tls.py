@@ -28,7 +28,9 @@ _CHUNK_BYTES = 1 << 16
 class TlsStream:
     """One end of a TLS connection. Methods raise OSError, including ssl.SSLError, or asyncio.IncompleteReadError.
 
-    asyncio's StreamWriter can switch to TLS only from Python 3.11 on.
+    A client sends its proof and the first message of the handshake together, so the server's reader usually holds both.
+    `StreamWriter.start_tls` loses such buffered bytes in the early releases of Python 3.13 (CPython's gh-142352), and
+    the handshake then hangs. It also keeps a buffer of 256 KiB for each connection.
     """
 
     def __init__(

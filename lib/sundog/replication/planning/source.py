@@ -92,7 +92,7 @@ def check_tree(view: PoolView) -> None:
     for dataset in datasets:
         if dataset.encryption_root and not view.can_send_raw:
             problem = msg("{dataset} is encrypted, and this host's ZFS cannot send it as stored", dataset=dataset.name)
-            remedy = msg("update the host (Solaris needs SRU 57), or replicate an unencrypted dataset")
+            remedy = msg("update the host, or replicate an unencrypted dataset")
         elif dataset.encryption_root and not is_within(dataset.encryption_root, root):
             problem = msg(
                 "{dataset} inherits its key from {encryption_root}, which is not replicated",

@@ -115,7 +115,7 @@ def _check_platform(view: PoolView, manifest: Manifest) -> None:
         raise PlanRefused(
             RefusalCode.ENCRYPTION,
             msg("{root} is encrypted, and the standby's ZFS cannot receive it as stored", root=view.live.root),
-            msg("update the standby (Solaris needs SRU 57)"),
+            msg("update the standby"),
         )
 
 
