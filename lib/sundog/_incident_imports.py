@@ -13,7 +13,7 @@ from typing import Iterable, Mapping
 from sundog.errors import SundogError
 
 #: For the text of an error: shortening it, masking its secrets, and reporting a defect.
-_ERRORS = "._html_escape .message_cuts base64 string traceback urllib.parse"
+_ERRORS = ".message_cuts base64 html string traceback urllib.parse"
 _MOUNTS = ".solaris.storage._mount_entries"
 COORDINATOR = f"""{_ERRORS} {_MOUNTS} .solaris._contract_status .system.run_as_user .linux.system_mounts
     .resource._callers.start_ratings .solaris.storage.fuser .solaris.zone.zones"""

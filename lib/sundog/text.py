@@ -79,10 +79,9 @@ def masked(text: str, secrets: Iterable[str] = ()) -> str:
 
 def _secret_patterns(secret: str) -> set[str]:
     """Return regular expressions for the spellings in which a server may quote `secret`."""
+    import html
     import re
     from urllib.parse import quote, unquote
-
-    from sundog._html_escape import escape_html
 
     wholes = [secret]
     parts = []
@@ -95,7 +94,7 @@ def _secret_patterns(secret: str) -> set[str]:
 
     def spellings(value: str) -> set[str]:
         plain = " ".join(unquote(value).split())
-        variants = {value, plain, quote(value, safe="", errors="replace"), escape_html(value), escape_html(plain)}
+        variants = {value, plain, quote(value, safe="", errors="replace"), html.escape(value), html.escape(plain)}
         return {re.escape(spelling) for spelling in variants if spelling}
 
     patterns = {spelling for value in wholes for spelling in spellings(value)}

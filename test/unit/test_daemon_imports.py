@@ -1,6 +1,5 @@
 """Each daemon loads only what it uses, because every module costs memory on every node and time at every start."""
 
-import html
 import socket
 import subprocess
 import sys
@@ -8,7 +7,6 @@ from pathlib import Path
 
 import pytest
 
-from sundog._html_escape import escape_html
 from sundog.system import spawner
 
 pytestmark = pytest.mark.slow
@@ -125,18 +123,10 @@ def test_spawner_is_imported_and_so_runs_from_byte_code():
     assert "spawner_main" in done.stderr.split()
 
 
-@pytest.mark.parametrize("table", ["COORDINATOR", "MONITORD", "REPLICAD"])
-def test_masking_of_secrets_does_not_load_the_table_of_html_entities(table):
-    program = f"""from sundog import _incident_imports, text
-_incident_imports.load(_incident_imports.{table})
-print(text.masked("a&lt;b", ["a<b"]), "html.entities" in sys.modules)"""
-    assert run_python(program) == ["***", "False"]
-
-
-@pytest.mark.parametrize("quote", [True, False])
-def test_own_escaping_equals_that_of_the_standard_library(quote):
-    text = "".join(map(chr, range(256))) + "&amp;"
-    assert escape_html(text, quote) == html.escape(text, quote)
+@pytest.mark.parametrize("modules", UNWANTED, ids=lambda modules: modules.split()[0])
+def test_libraries_for_text_are_not_loaded_before_they_are_needed(modules):
+    loaded = run_python(f"import {', '.join(modules.split())}; print(*sys.modules)")
+    assert {"charset_normalizer", "w3lib", "wcwidth"} & set(loaded) == set()
 
 
 def test_check_of_an_address_does_not_load_the_tables_for_host_names():

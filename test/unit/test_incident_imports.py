@@ -22,6 +22,7 @@ SKIPPED = {
         get_smf_properties list_attach_logs start""",
     "checks readiness, which is no incident": """_check_owner check_next_start has_other_identity
         has_outdated_identities list_standby_warnings preflight read_identities""",
+    "decodes a log or key file that it has just read from the root disk": "decode_text normalise",
     "works on the history": "_advance",
     "loads a driver when it is configured": "_open_library _open_with_pyserial create_client require_kazoo",
     "each check that needs it calls it, and so the first": """_get_shared_context _read_unit_state build_command

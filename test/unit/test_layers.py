@@ -21,8 +21,9 @@ SUNDOG = LIB / "sundog"
 #: The modules that every layer may import.
 SHARED = """
 _cautions _facets _incident_imports _interfaces _missing_facet _plugin_type _refused_names
-_html_escape atomic_files directories durations errors fmris json_lines json_types kinds message_codec message_cuts
+atomic_files directories durations errors fmris json_lines json_types kinds message_codec message_cuts
 _warning_codes messages method_args method_files part_records polling records runtime text unavailability units version
+text_encodings
 """
 #: Every layer except these may also import `platforms`. These are pure, or are imported by `platforms`.
 PLATFORM_FREE = f"config core health system {SHARED}"

@@ -85,7 +85,8 @@ def evaluate_page(params: Params, call: CheckContext, page: HttpPage, host_heade
     if status != int(params.status or status) or params.status is None and status >= 400:
         raise CheckFailed(msg("the server returns {summary}", summary=summary))
     # Also search the raw bytes, because a page in UTF-8 may declare another character set.
-    if params.expect is not None and not params.expect.fits(page.body) and not params.expect.fits(page.in_utf8()):
+    # Convert a good page too, so that the decoder is loaded before an incident.
+    if params.expect is not None and not any(map(params.expect.fits, (page.body, page.in_utf8()))):
         if page.encoding:
             raise CheckInconclusive(
                 msg(

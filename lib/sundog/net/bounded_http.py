@@ -91,6 +91,16 @@ def request(
     return HttpReply(response.status, response.reason, response.msg, data[:max_bytes], is_too_large, missing_bytes)
 
 
+def send_request(sink: Any, method: str, path: str, headers: Mapping[str, str], body: bytes | None = None) -> None:
+    """Write a request to an open connection, for a caller that reads the reply itself, with `read_head`.
+
+    `sink` has `sendall`, and enforces the limits. `headers` includes Host. Raises OSError, HTTPException or ValueError.
+    """
+    writer = HTTPConnection("")
+    writer.sock = sink
+    writer.request(method, path, body, {name: value.encode() for name, value in headers.items()})
+
+
 def read_head(source: Any, method: str = "GET") -> HTTPResponse:
     """Read the status and headers of the final reply. `source` has `makefile`, and enforces the limits."""
     response = HTTPResponse(source, method=method)

@@ -1,6 +1,5 @@
 """Validates the names and values of secrets. No message in this module quotes a value."""
 
-import codecs
 import re
 
 from sundog.atomic_files import TEMP_SUFFIX
@@ -54,9 +53,11 @@ def normalise(raw: bytes, what: str) -> str:
             msg("{what} is larger than {max_bytes} KiB", what=what, max_bytes=MAX_BYTES >> 10),
             msg("check that it is the right file"),
         )
-    utf16 = raw.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
+    from w3lib.encoding import read_bom
+
+    encoding, _ = read_bom(raw)
     try:
-        text = raw.decode("utf-16" if utf16 else "utf-8-sig")
+        text = raw.decode(encoding or "utf-8").removeprefix("\ufeff")
     except UnicodeDecodeError:
         raise ConfigProblem(msg("{what} is not UTF-8 text", what=what), msg("save it as UTF-8")) from None
     if "\0" in text:

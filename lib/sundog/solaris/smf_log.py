@@ -15,14 +15,15 @@ from typing import Iterator, Optional
 from sundog import runtime
 from sundog.platforms.service_manager import PROCESS, FailedRun
 from sundog.system._untrusted_files import read_end
+from sundog.text_encodings import decode_text
 
 DIRECTORY = "/var/svc/log"
 #: Only this much of the end of a log is searched.
 TAIL_BYTES = 256 << 10
 START = "start"
 STOP = "stop"
-#: Those of the locales ja_JP.eucJP and ja_JP.PCK. system/_known_secrets.py must know the same ones.
-_JAPANESE_ENCODINGS = ("euc_jp", "cp932")
+#: A method has its own locale. Output that looks less like Japanese than this may be in any language.
+_MAX_NOISE = 0.2
 _NOT_PERMITTED = 95
 _DISABLE = 101
 #: Solaris writes the year, and illumos does not. The line that announces a method quotes its command line, which may
@@ -33,7 +34,6 @@ _STARTD_LINE = re.compile(
 _MONTHS = ("Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec")
 _EXECUTING = re.compile(r"Executing (\w+) method")
 _ENDED = re.compile(r'Method "(\w+)" (?:exited with status (\d+)|failed )')
-_KANA = re.compile("[\u3041-\u30ff]")
 _TIMED_OUT = "Method or service exit timed out"
 _DIED = re.compile(r"Stopping because (?:all processes in service exited|process )")
 
@@ -57,7 +57,7 @@ def read_tail(path: str) -> str:
         lines.readline()
     text = bytearray()  # a list of short lines would take forty times their size
     for line in lines:
-        text += _decode_line(line).encode()
+        text += decode_text(line, max_noise=_MAX_NOISE).encode()
     return text.decode()
 
 
@@ -66,18 +66,6 @@ def _read_end(path: str, size: int) -> bytes:
         return read_end(path, size)
     except FileNotFoundError:
         return b""
-
-
-def _decode_line(line: bytes) -> str:
-    """Decode UTF-8, or the encoding of an older Japanese locale if that gives kana. A method has its own locale."""
-    with suppress(UnicodeError):
-        return line.decode("utf-8")
-    for encoding in _JAPANESE_ENCODINGS:
-        with suppress(UnicodeError):
-            text = line.decode(encoding)
-            if _KANA.search(text):
-                return text
-    return line.decode("utf-8", "replace")
 
 
 def find_failed_runs(log: str) -> list[FailedRun]:

@@ -19,6 +19,7 @@ from sundog.messages import Message, edit
 from sundog.system._secret_scope import CURRENT_SCOPE, SENT_TEXT
 from sundog.system._whole_lines import keep_start
 from sundog.text import DEFAULT_LIMIT, clean, printable
+from sundog.text_encodings import JAPANESE_ENCODINGS
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -142,7 +143,7 @@ def parse_values(content: bytes) -> list[str]:
         return []
     encodings = ["utf-16" if content.startswith((b"\xff\xfe", b"\xfe\xff")) else "utf-8-sig"]
     if "\ufffd" in content.decode(encodings[0], "replace"):
-        encodings += ["euc_jp", "cp932"]  # A method's log is also read in these encodings.
+        encodings += JAPANESE_ENCODINGS  # A method's log is also read in these encodings.
     values = []
     for encoding in encodings:
         for number, line in enumerate(map(str.strip, content.decode(encoding, "replace").splitlines())):
@@ -166,16 +167,15 @@ def spell(value: str) -> set[str]:
 
 def _encode(value: str) -> Iterator[str]:
     import base64
+    import html
     import json
     import urllib.parse
-
-    from sundog._html_escape import escape_html
 
     raw = value.encode(errors="replace")
     yield from (value, " ".join(printable(value).split()), repr(value)[1:-1], repr(raw)[2:-1])
     yield from (json.dumps(value)[1:-1], json.dumps(value, ensure_ascii=False)[1:-1])
     yield from (urllib.parse.quote(raw), urllib.parse.quote(raw, safe=""), urllib.parse.quote_plus(raw))
-    yield from (escape_html(value), escape_html(value, quote=False))
+    yield from (html.escape(value), html.escape(value, quote=False))
     yield from (value.replace("'", "'\\''"), value.replace("'", "\\'"), value.replace("'", "''"))  # shells and SQL
     yield base64.b64encode(raw).decode().rstrip("=")
     if len(value) >= _MIN_LATER_LINE_LENGTH:

@@ -12,11 +12,12 @@ from sundog.durations import format_duration
 from sundog.language import current_language
 from sundog.language.records import localise_entry, localise_reason
 from sundog.language.translation import translate
-from sundog.messages import join, msg
+from sundog.messages import join, msg, plain
 from sundog.system.log import sanitize
 from sundog.terminal._resource_states import FAILED, label_application, label_instance
 from sundog.terminal.colour import coloured
 from sundog.terminal.vocabulary import column_title, word
+from sundog.terminal.wide_text import clip_to_width, display_width, wrap_wide_text
 from sundog.text import printable as printable
 from sundog.text import shorten
 
@@ -69,8 +70,6 @@ _PAST_FAILURES = frozenset(
 )
 #: Columns whose cells may be codes of states. A name in another column is never translated, even if it is "down".
 _STATE_COLUMNS = frozenset(("STATE", "VERDICT"))
-#: Inserted before each double-width character during layout, so that a text's length equals its width.
-_WIDE_PADDING = "\uffff"
 
 #: The escape sequences that Sundog itself emits: bold, red, green, yellow and reset.
 _OWN_ESCAPES = re.compile(r"(\x1b\[(?:0|1|31|32|33)(?:;(?:1|31|32|33))*m)")
@@ -105,45 +104,42 @@ def table(head: Row, rows: Sequence[Row], on: Optional[TerminalSize] = None, cut
         )
         for row in rows
     ]
-    head = [_pad_wide_characters(translate(column_title(name), language)) for name in head]
+    head = [translate(column_title(name), language) for name in head]
     width = (on or terminal_size()).width
-    return (coloured_table(head, rows, width, cut) if width else plain_table(head, rows)).replace(_WIDE_PADDING, "")
+    return coloured_table(head, rows, width, cut) if width else plain_table(head, rows)
 
 
 def _prepare_row(row: Row) -> Row:
     whole = "".join(row)
-    return row if whole.isascii() and whole.isprintable() else [_pad_wide_characters(printable(cell)) for cell in row]
+    return row if whole.isascii() and whole.isprintable() else [printable(cell) for cell in row]
 
 
-def _pad_wide_characters(text: str) -> str:
-    if text.isascii():
-        return text
-    from unicodedata import east_asian_width
+def _fill(text: str, width: int) -> str:
+    """Return the spaces that fill the text to `width` columns."""
+    return " " * (width - display_width(text))
 
-    return "".join(_WIDE_PADDING + c if east_asian_width(c) in "WF" else c for c in text.replace(_WIDE_PADDING, ""))
+
+def _align_left(text: str, width: int) -> str:
+    return f"{text}{_fill(text, width)}"
 
 
 def plain_table(head: Row, rows: Sequence[Row]) -> str:
     widths = column_widths(head, rows)
-    return "\n".join("  ".join(map(str.ljust, row, widths)).rstrip() for row in (head, *rows))
+    return "\n".join("  ".join(map(_align_left, row, widths)).rstrip() for row in (head, *rows))
 
 
 def column_widths(head: Row, rows: Sequence[Row]) -> list[int]:
-    return [max(map(len, column)) for column in zip(head, *rows)]
+    return [max(map(display_width, column)) for column in zip(head, *rows)]
 
 
 def coloured_table(head: Row, rows: Sequence[Row], width: int, cut: bool = False) -> str:
     """Format a table in colour. The last column is narrowed to fit `width`, as far as possible."""
     *before, _ = column_widths(head, rows)
     max_width = max(width - sum(before) - 2 * len(before), MIN_LAST_COLUMN_WIDTH)
-    lines = [
-        "  ".join(
-            coloured(cell, "bold") + " " * (wide - len(cell)) for cell, wide in zip(head, [*before, len(head[-1])])
-        )
-    ]
+    lines = ["  ".join(coloured(cell, "bold") + _fill(cell, wide) for cell, wide in zip(head, [*before, 0]))]
     for *cells, last in rows:
         first, *more = [truncate(last, max_width)] if cut else wrap_text(last, max_width)
-        begin = "".join(colour_state(cell) + " " * (wide - len(cell) + 2) for cell, wide in zip(cells, before))
+        begin = "".join(colour_state(cell) + _fill(cell, wide + 2) for cell, wide in zip(cells, before))
         lines += [
             (begin + colour_state(first)).rstrip(),
             *(" " * (sum(before) + 2 * len(before)) + line for line in more),
@@ -152,7 +148,7 @@ def coloured_table(head: Row, rows: Sequence[Row], width: int, cut: bool = False
 
 
 def colour_state(cell: str) -> str:
-    colour = _colours_by_word(current_language()).get(cell.replace(_WIDE_PADDING, ""))
+    colour = _colours_by_word(current_language()).get(cell)
     return coloured(cell, colour) if colour else cell
 
 
@@ -163,17 +159,22 @@ def _colours_by_word(language: str) -> dict[str, str]:
 
 def pad(text: str, width: int) -> str:
     """Translate `text`, and fill it with spaces to `width` terminal columns."""
-    return _pad_wide_characters(translate(text)).ljust(width).replace(_WIDE_PADDING, "")
+    return _align_left(translate(text), width)
 
 
 def pad_left(text: str, width: int) -> str:
     """Like `pad`, but align the text to the right."""
-    return _pad_wide_characters(translate(text)).rjust(width).replace(_WIDE_PADDING, "")
+    text = translate(text)
+    return f"{_fill(text, width)}{text}"
 
 
 def truncate(text: str, room: int) -> str:
     """Translate `text`, and shorten it to `room` terminal columns."""
-    return shorten(_pad_wide_characters(translate(text)), room, "…").replace(_WIDE_PADDING, "")
+    text = plain(translate(text))
+    if display_width(text) <= room:
+        return text
+    fitting = len(clip_to_width(text, max(room - 1, 0)))
+    return shorten(text + "…", min(fitting + 1, room), "…")  # the added character forces a cut
 
 
 def wrap_text(text: str, width: int, indent: str = "") -> list[str]:
@@ -183,14 +184,7 @@ def wrap_text(text: str, width: int, indent: str = "") -> list[str]:
         return [text]
     if len(text) <= width and text.isascii() and text.isprintable():
         return [text.rstrip()]
-    padded = _pad_wide_characters(text)
-    if _WIDE_PADDING in padded:
-        from sundog.terminal.wide_text import wrap_wide_text
-
-        return wrap_wide_text(padded.replace(_WIDE_PADDING, ""), width, indent)
-    import textwrap
-
-    return textwrap.wrap(text, max(width, 1), subsequent_indent=indent, break_on_hyphens=False) or [""]
+    return wrap_wide_text(text, max(width, 1), indent)
 
 
 def format_age(seconds: Any) -> str:

@@ -1,27 +1,40 @@
-"""Measures and wraps text with double-width characters, such as Japanese, which has no spaces between its words."""
+"""Measures, cuts and wraps text by terminal columns, of which a Japanese character takes two.
+
+Loading wcwidth as pure Python adds almost half to the start of a command, so text in ASCII does without it.
+"""
 
 import re
-from unicodedata import east_asian_width
 
-_WIDE = "\u3000-\u9fff\uff00-\uff60"
-#: A line may break before any wide character and at any space, but not before closing punctuation or a small kana, and
-#: not after an opening bracket.
-_UNBREAKABLE = re.compile(f" *[(\\[「（]*(?:[{_WIDE}]|[^ {_WIDE}]+)[)\\],.:;、。」）？ーっゃゅょァィゥェォッャュョ]*")
+_BREAK_OPPORTUNITY = "\u200b"
 
 
 def display_width(text: str) -> int:
     """Return the number of terminal columns that the text takes."""
-    return sum(2 if east_asian_width(character) in "WF" else 1 for character in text)
+    if text.isascii():
+        return len(text)
+    import wcwidth
+
+    return wcwidth.width(text)
+
+
+def clip_to_width(text: str, width: int) -> str:
+    """Return as much of the beginning of the text as fits into `width` columns."""
+    if text.isascii():
+        return text[:width]
+    import wcwidth
+
+    return wcwidth.clip(text, 0, width, fillchar="")
 
 
 def wrap_wide_text(text: str, width: int, indent: str = "") -> list[str]:
     """Wrap the text into at least one line. All lines but the first begin with `indent`."""
-    lines = [""]
-    for word in _UNBREAKABLE.findall(text):
-        fits_a_line = display_width(indent + word.lstrip()) <= width
-        for piece in [word] if fits_a_line else word:
-            if lines[-1].strip() and display_width(lines[-1] + piece) > width:
-                lines.append(indent + piece.lstrip())
-            else:
-                lines[-1] += piece
-    return lines
+    if text.isascii():
+        import textwrap
+
+        return textwrap.wrap(text, width, subsequent_indent=indent, break_on_hyphens=False) or [""]
+    import wcwidth
+
+    # Unicode allows no break before a hyphen, which would tie an option to the Japanese word before it.
+    text = re.sub(r"(?<=[^\0-\x7f])(?=--)", _BREAK_OPPORTUNITY, text)
+    lines = wcwidth.wrap(text, width, subsequent_indent=indent, break_on_hyphens=False)
+    return [line.replace(_BREAK_OPPORTUNITY, "") for line in lines] or [""]

@@ -33,3 +33,10 @@ def test_a_missing_coordinator_does_not_fail_the_script_of_a_group(group, status
     monkeypatch.setenv("SUNDOG_GROUP", group)
     assert main(["-m", "all done"]) == status
     assert ("all done" in capsys.readouterr().err) == bool(group)
+
+
+@pytest.mark.parametrize("message, codec", [("起動失敗", "euc_jp"), ("起動失敗", "cp932"), ("手順①", "euc_jis_2004")])
+def test_short_message_without_kana_stays_legible(message, codec, monkeypatch):
+    notes = []
+    monkeypatch.setattr(Control, "note", lambda _, text, severity, group: notes.append(text))
+    assert main(["-m", os.fsdecode(message.encode(codec))]) == 0 and notes == [message]

@@ -63,6 +63,15 @@ def test_wide_characters_keep_columns_and_the_terminals_width(japanese):
     assert max(len(line.encode("euc_jp")) for line in formatting.wrap_text("a" + "あ" * 50 + "bあ" * 30, 20)) <= 20
 
 
+def test_a_combining_mark_takes_no_column():
+    assert formatting.pad("か\u3099", 4) == "か\u3099  "
+
+
+@pytest.mark.parametrize("room, shown", [(8, "グループ"), (7, "グルー…"), (6, "グル…"), (1, "…")])
+def test_wide_text_is_truncated_by_columns(room, shown):
+    assert formatting.truncate("グループ", room) == shown
+
+
 def test_no_line_begins_with_closing_punctuation_and_no_word_is_split():
     for width in range(12, 30):
         lines = wrap_wide_text("グループを停止し、--accept-loss を指定します。" * 3, width + 2)

@@ -78,15 +78,7 @@ def request(
     """
     target = urlsplit(url)
     path = (target.path or "/") + (f"?{target.query}" if target.query else "")
-    all_headers = {
-        "Host": target.netloc,
-        "User-Agent": "sundog",
-        "Accept-Encoding": "identity",
-        "Connection": "close",
-        **headers,
-    }
-    if method != "GET":
-        all_headers["Content-Length"] = str(len(body))
+    all_headers = {"Host": target.netloc, "User-Agent": "sundog", "Connection": "close", **headers}
     is_tls = target.scheme == "https"
     if proxy and not is_tls:
         path = f"http://{target.netloc}{path}"
@@ -106,7 +98,7 @@ def request(
                 connection = stack.enter_context(
                     tls.context(certificate).wrap_socket(connection, server_hostname=target.hostname)
                 )
-            connection.sendall(_request_head(method, path, all_headers) + body)
+            bounded_http.send_request(connection, method, path, all_headers, body or None)
             return _read_response(connection, peer, wants_body)
     except (OSError, HTTPException, ValueError) as error:
         raise SundogError(msg("cannot send to {peer}: {reason}", peer=peer, reason=_explain(error))) from None
@@ -124,11 +116,6 @@ def _port(url: SplitResult) -> int:
     return url.port or (443 if url.scheme == "https" else 80)
 
 
-def _request_head(method: str, path: str, headers: Mapping[str, str]) -> bytes:
-    lines = [f"{method} {path} HTTP/1.1", *(f"{name}: {value}" for name, value in headers.items())]
-    return "\r\n".join([*lines, "", ""]).encode("ascii")
-
-
 def _proxy_headers(proxy: Proxy) -> dict[str, str]:
     if not proxy.login:
         return {}
@@ -136,8 +123,9 @@ def _proxy_headers(proxy: Proxy) -> dict[str, str]:
 
 
 def _open_tunnel(connection: socket.socket, peer: str, target: SplitResult, proxy: Proxy) -> None:
+    """`HTTPConnection.set_tunnel` would not limit the proxy's reply, and has its status only in an error's text."""
     authority = target.netloc if target.port else f"{target.netloc.rstrip(':')}:{_port(target)}"
-    connection.sendall(_request_head("CONNECT", authority, {"Host": authority, **_proxy_headers(proxy)}))
+    bounded_http.send_request(connection, "CONNECT", authority, {"Host": authority, **_proxy_headers(proxy)})
     status = bounded_http.read_head(LimitedSocket(connection, peer, alert.ANSWER_S)).status
     if not 200 <= status < 300:
         remedy = (

@@ -18,6 +18,7 @@ from sundog.control.client import Control
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.text import printable
+from sundog.text_encodings import decode_text
 
 USAGE = msg("""\
 usage: clplogcmd -m MESSAGE [-l INFO | WARN | ERR] [-i ID] [--syslog] [--alert]
@@ -68,10 +69,7 @@ def _decode_message(text: str) -> str:
     with contextlib.suppress(UnicodeEncodeError):
         text.encode()
         return text  # the locale's encoding has decoded every byte
-    for codec in ("utf-8", "euc_jp", "euc_jis_2004", "cp932"):
-        with contextlib.suppress(UnicodeError):
-            return os.fsencode(text).decode(codec)
-    return text
+    return decode_text(os.fsencode(text))
 
 
 COMMAND = ClpCommand(

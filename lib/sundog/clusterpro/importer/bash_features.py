@@ -3,12 +3,12 @@
 The search knows the common features, and skips comments and literal text. It does not parse the shell.
 """
 
-import contextlib
 import posixpath
 import re
 from typing import Iterator, Mapping, Optional
 
 from sundog.clusterpro.importer.script_references import Reference
+from sundog.text_encodings import decode_text
 
 _SH_FIRST_LINE = re.compile(r"#![ \t]*(?:\S*/env[ \t]+|\S*/)sh(?!\S)")
 _COMMAND_START = r"(?:^|[;&|`(){!]|\b(?:if|elif|then|else|while|until|do)[ \t])[ \t]*"
@@ -39,10 +39,7 @@ def find_bash_features(files: Mapping[str, bytes]) -> Iterator[tuple[str, Refere
 
 def _decode(data: bytes) -> str:
     """In Shift_JIS, the second byte of a character may look like a backslash."""
-    for encoding in ("utf-8-sig", "euc_jp"):
-        with contextlib.suppress(UnicodeError):
-            return data.decode(encoding).replace("\r", "")
-    return data.decode("cp932", "replace").replace("\r", "")
+    return decode_text(data).removeprefix("\ufeff").replace("\r", "")
 
 
 def _select_sh_files(texts: Mapping[str, str]) -> set[str]:

@@ -10,11 +10,11 @@ from sundog.messages import msg
 
 #: The codecs to try for each encoding. The later ones add vendor characters, such as circled digits.
 _CODECS = {
-    "UTF-8": ("utf-8",),
+    "UTF-8": ("utf_8",),
     "EUC-JP": ("euc_jp", "euc_jis_2004"),
     "Shift_JIS": ("shift_jis", "cp932"),
     "GB2312": ("gb18030",),
-    "ISO-8859-1": ("latin-1",),
+    "ISO-8859-1": ("latin_1",),
     "ASCII": ("ascii",),
 }
 #: The names that files declare, in lower case and without punctuation.
@@ -27,10 +27,6 @@ _DECLARED_NAMES = {
     **dict.fromkeys(("ascii", "usascii", "646"), "ASCII"),
 }
 _DECLARATION = re.compile(rb"""\s*<\?xml[^>]{0,100}?encoding\s*=\s*["']([^"'>]{0,60})["']""")
-#: Short EUC-JP text can be valid UTF-8 by chance, but then reads as characters below this one.
-_FIRST_TELLING_CHARACTER = "\u2000"
-#: Most EUC-JP text is also valid Shift_JIS. The reverse is rare, and does not read as a word in kana.
-_KANA_WORD = re.compile("[\u3041-\u30fc]{2}")
 #: The signatures of gzip, compress, bzip2, xz, zip and tar.
 _ARCHIVE = re.compile(rb"\x1f[\x8b\x9d]|BZh|\xfd7zXZ|PK\x03\x04|.{257}ustar[\0 ]", re.DOTALL)
 
@@ -61,19 +57,27 @@ def decode(data: bytes, file: str) -> DecodedText:
         return DecodedText(data.decode(), declared or "ASCII", declared or "ASCII")
     if declared is None:
         raise _refusal(file, 1, msg("the encoding {encoding} is not known", encoding=quoted(name)))
-    as_utf8 = _try_decode(data, "UTF-8")
-    if as_utf8 is not None and max(as_utf8) >= _FIRST_TELLING_CHARACTER:
-        return DecodedText(as_utf8, "UTF-8", declared)
-    as_euc = _try_decode(data, "EUC-JP") if declared == "Shift_JIS" else None
-    if as_euc is not None and _KANA_WORD.search(as_euc):
-        return DecodedText(as_euc, "EUC-JP", declared)
-    for encoding in (declared, "EUC-JP", "Shift_JIS", "UTF-8"):
+    for encoding in (_guess_encoding(data, declared), declared):
         text = _try_decode(data, encoding)
         if text is not None:
             return DecodedText(text, encoding, declared)
     position = _first_invalid_byte(data, declared)
     line = data.count(b"\n", 0, position) + 1
     raise _refusal(file, line, msg("byte 0x{byte:02x} is not {declared} text", byte=data[position], declared=declared))
+
+
+def _guess_encoding(data: bytes, declared: str) -> str:
+    """Return the encoding that the text most resembles, because editors convert a file and keep its declaration.
+
+    A declaration that fits the bytes yields only to UTF-8, unless it is Shift_JIS, which fits most EUC-JP too.
+    """
+    from charset_normalizer import from_bytes
+
+    is_credible = declared != "Shift_JIS" and _try_decode(data, declared) is not None
+    candidates = (declared, "UTF-8") if is_credible else ("UTF-8", "EUC-JP", "Shift_JIS")
+    by_codec = {codec: encoding for encoding in candidates for codec in _CODECS[encoding]}
+    match = from_bytes(data, cp_isolation=list(by_codec), preemptive_behaviour=False).best()
+    return by_codec[match.encoding] if match else declared
 
 
 def _try_decode(data: bytes, encoding: str) -> Optional[str]:

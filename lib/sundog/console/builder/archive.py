@@ -1,6 +1,5 @@
 """Exports and imports a draft configuration as a tar archive or a single file, entirely in memory."""
 
-import codecs
 import io
 import tarfile
 import time
@@ -46,8 +45,11 @@ def decode_file(name: str, raw: bytes) -> str:
         raise ConfigProblem(larger_than_limit(quoted(name)), msg("check that you chose the right file"))
     if is_script(name):
         return decode_script(raw)
+    from w3lib.encoding import read_bom
+
+    encoding, _ = read_bom(raw)
     try:
-        text = raw.decode("utf-16" if raw.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8-sig")
+        text = raw.decode(encoding or "utf-8").removeprefix("\ufeff")
     except UnicodeDecodeError as error:
         line = raw.count(b"\n", 0, error.start) + 1
         raise ConfigProblem(

@@ -1,7 +1,5 @@
 """Sends one HTTP GET request, with Basic or Digest authentication. Redirects are not followed."""
 
-import codecs
-import re
 from base64 import b64encode
 from contextlib import suppress
 from typing import Any, NamedTuple
@@ -24,20 +22,6 @@ NOT_FOUND = (404, 410)
 #: A user name that exists on no server, so that no account can be locked.
 _COMPRESSIONS = ("gzip", "x-gzip", "deflate")
 _OTHER_COMPRESSIONS = ("br", "zstd", "compress")
-#: The number of bytes at the start of a page that are searched for a declared character set.
-HEAD_BYTES = 4096
-#: Browsers map these names to supersets (WHATWG Encoding), because pages use Windows extensions without declaring them.
-CHARSET_ALIASES = {
-    "shift_jis": "cp932",
-    "shift-jis": "cp932",
-    "windows-31j": "cp932",
-    "x-sjis": "cp932",
-    "gb2312": "gb18030",
-    "euc-kr": "cp949",
-    "iso-8859-1": "cp1252",
-}
-#: Python codecs that are not character sets of pages. punycode would take quadratic time.
-IGNORED_CODECS = ("punycode", "idna", "unicode-escape", "raw-unicode-escape")
 
 
 class HttpPage(NamedTuple):
@@ -68,18 +52,11 @@ class HttpPage(NamedTuple):
         )
 
     def in_utf8(self) -> bytes:
-        """Return the body converted from its declared character set to UTF-8, or unchanged if that set is unknown."""
-        declared = re.search(
-            rb"""<(?:meta|\?xml)\s[^<>]*?(?:charset|encoding)\s*=\s*["']?([\w-]+)""",
-            self.body[:HEAD_BYTES],
-            re.IGNORECASE,
-        )
-        name = self.charset or (declared[1].decode().lower() if declared else "utf-8")
-        try:
-            name = codecs.lookup(CHARSET_ALIASES.get(name, name)).name
-            return self.body if name in IGNORED_CODECS else self.body.decode(name, "replace").encode(errors="replace")
-        except (LookupError, ValueError):
-            return self.body
+        """Return the body converted to UTF-8 from the character set in which a browser would read it."""
+        from w3lib.encoding import html_to_unicode
+
+        _, text = html_to_unicode(f"text/html; charset={self.charset}", self.body)
+        return text.encode(errors="replace")
 
     def json(self) -> Any:
         """Return the body parsed as JSON, or None if it is not JSON."""
@@ -161,24 +138,22 @@ def _get(call: CheckContext, params: Any, address: str, name: str, reads: bool, 
     from http.client import HTTPException
     from urllib.parse import urlsplit
 
-    from sundog.net.bounded_http import read_head
+    from sundog.net.bounded_http import read_head, send_request
 
     url = urlsplit(address)
     path = (url.path or "/") + (f"?{url.query}" if url.query else "")
-    lines = [
-        f"GET {path} HTTP/1.1",
-        f"Host: {name or url.netloc}",
-        "User-Agent: sundog-monitor",
-        f"Accept: {accept}",
-        "Accept-Encoding: identity",
-        "Connection: close",
-        *([f"Authorization: {login}"] if login else []),
-    ]
+    headers = {
+        "Host": name or url.netloc,
+        "User-Agent": "sundog-monitor",
+        "Accept": accept,
+        **({"Authorization": login} if login else {}),
+        "Connection": "close",
+    }
     with call.to(url.hostname or "", url.port or (443 if url.scheme == "https" else 80)) as conn:
         if url.scheme == "https":
             conn.encrypt(params.certificate, urlsplit(f"//{name}").hostname or "")
-        conn.send("\r\n".join([*lines, "", ""]).encode())
         try:
+            send_request(conn, "GET", path, headers)
             response = read_head(conn)
             body = _read_body(response, reads)
         except HTTPException as error:
