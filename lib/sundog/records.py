@@ -1,12 +1,15 @@
 """A `dataclass` decorator that compiles the methods of a frozen class when they are first used.
 
-The standard decorator compiles six methods for every frozen class, which was a quarter of the coordinator's start. Most
-of them are never called. The classes here are ordinary dataclasses: `fields`, `replace` and `asdict` work on them, and
-they compare, hash and print as with the standard decorator. Compiling a method reads no file.
+The standard decorator compiles six methods for every frozen class, and most of them are never called. With it, loading
+the coordinator's modules and a configuration takes 24% more CPU time on Python 3.15 (418 ms instead of 337), and 37%
+more on 3.13 (531 ms instead of 389). These are medians of seven runs on Linux, with byte code. This module can go when
+the difference is below a tenth.
+
+The classes here are ordinary dataclasses: `fields`, `replace` and `asdict` work on them, and they compare, hash and
+print as with the standard decorator. Compiling a method reads no file.
 """
 
 import dataclasses
-import sys
 from functools import partial
 from reprlib import recursive_repr
 from typing import TYPE_CHECKING, Any, Callable
@@ -112,8 +115,5 @@ def _make_dataclass(cls: Any = None, **options: bool) -> Any:
 
 if TYPE_CHECKING:
     from dataclasses import dataclass as dataclass
-elif sys.implementation.name == "pypy":
-    # The simulator runs on PyPy, which optimises the standard constructors far better than those compiled here.
-    dataclass = dataclasses.dataclass
 else:
     dataclass = _make_dataclass
