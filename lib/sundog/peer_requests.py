@@ -367,8 +367,9 @@ async def exchange(
             writer.close()
         return await restore_ids(reply)
 
+    timeout_s = min(within_s, MAX_TIMEOUT_S) if within_s > 0 else 0  # NaN would disorder the event loop's timers
     try:
-        return await asyncio.wait_for(send_and_receive(), min(within_s, MAX_TIMEOUT_S))
+        return await asyncio.wait_for(send_and_receive(), timeout_s)
     except CONNECTION_ERRORS as error:
         raise _no_answer(peer_name, _describe_error(error)) from error
 

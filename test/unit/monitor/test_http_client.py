@@ -6,6 +6,7 @@ from sundog.kinds import Condition, State
 from sundog.method_args import build_params
 from sundog.monitor import ask, http
 from sundog.monitor.parts.connection import MAX_REPLY_BYTES
+from sundog.monitor.parts.http_client import HttpPage
 from unit.fake_servers import fake_server, http_response, sends_http_response
 
 GOOD = Condition.ONLINE
@@ -44,6 +45,12 @@ def test_a_text_is_found_in_the_character_set_that_the_page_declares(charset: st
     answer = http_response(body, "200 OK", f"Content-Type: text/html{charset}")
     assert look(answer, expect=f"{WELCOME}*①").condition is GOOD
     assert look(answer, expect="さようなら").condition is BAD
+
+
+@pytest.mark.parametrize("charset, head", [("punycode", b""), ("", b'<meta charset="punycode">')])
+def test_a_page_is_never_decoded_as_punycode_which_takes_quadratic_time(charset: str, head: bytes) -> None:
+    body = head + b"a-" + b"9z" * 100
+    assert HttpPage(200, "OK", body, "", charset).in_utf8() == body
 
 
 def test_a_page_that_ends_before_its_length_is_not_good() -> None:

@@ -1,6 +1,6 @@
 """Reads the fields of the reply types, and converts the types to JSON Schema (draft 2020-12)."""
 
-from typing import Any, Iterable, Literal, NamedTuple, NotRequired, Union, get_args, get_origin
+from typing import Any, Iterable, Literal, NamedTuple, Union, get_args, get_origin
 
 from sundog.control.replies.table import OPEN_TYPES
 from sundog.json_types import Plain
@@ -20,11 +20,11 @@ def is_record(annotation: Any) -> bool:
     return isinstance(annotation, type) and hasattr(annotation, "__total__")
 
 
-def list_fields(record: type) -> list[ReplyField]:
+def list_fields(record: Any) -> list[ReplyField]:
     """Return the fields of a TypedDict, the inherited ones first."""
     fields = []
     for name, annotated in record.__annotations__.items():
-        is_required = get_origin(annotated) is not NotRequired
+        is_required = name in record.__required_keys__
         annotation, description = get_args(annotated if is_required else get_args(annotated)[0])
         fields.append(ReplyField(name, annotation, description, is_required))
     return fields
