@@ -86,9 +86,13 @@ def demo(options: argparse.Namespace) -> int:
 def up(options: argparse.Namespace) -> int:
     install_packages(list_package_sets(read(Path(options.file).resolve())))
     lab = Lab.up(options.file)
-    if not options.no_wait:
-        for node in lab.spec.nodes:
-            lab.wait_booted(node)
+    try:
+        if not options.no_wait:
+            for node in lab.spec.nodes:
+                lab.wait_booted(node)
+    except BaseException:
+        lab.down()
+        raise
     print(f"lab {lab.spec.lab} is up: {', '.join(lab.spec.nodes)}")
     return 0
 

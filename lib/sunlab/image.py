@@ -23,6 +23,7 @@ from pathlib import Path
 from types import ModuleType
 from typing import Callable, Iterator, Optional, Sequence
 
+from sunlab import host_python
 from sunlab.holdlwps import add_fork_model
 from sunlab.ips.installation import Installation
 from sunlab.ips.installation import to_merged_usr as to_merged_usr
@@ -35,6 +36,7 @@ HERE = Path(__file__).parent
 INSTALLED = (HERE / "product").is_dir()
 PARTS = HERE / "product" if INSTALLED else HERE.parents[1]
 PACKAGE = PARTS / "pkg/sundog.p5m"
+#: The Python of the lab's commands on a node. It is the one that runs the lab; see host_python.py.
 SYSTEM_PYTHON = "/usr/bin/python3"
 #: /bin/sh and /sbin/sh of Solaris and illumos.
 SYSTEM_SHELL = "/usr/bin/ksh93"
@@ -46,7 +48,6 @@ PROTO = CACHE / "proto"
 DEBIAN_PACKAGES = "usr/lib/python3/dist-packages"
 #: This machine may run Sundog itself. A node must not inherit its configuration or its state.
 SUNDOG_STATE = ("etc/sundog", "var/sundog")
-SITE_PACKAGES = "usr/local/lib/python{}.{}/dist-packages".format(*sys.version_info)
 
 #: Path of each lab command on a node -> the module of sunlab.commands that implements it.
 COMMANDS = {
@@ -145,6 +146,8 @@ class ImageError(Exception):
 def build(image: Path, preinstalled: bool = True) -> None:
     """Fill `image` with all files that a node has and this host does not."""
     image.mkdir(parents=True, exist_ok=True)
+    host_python.install(image, CACHE, "/usr/bin")
+    host_python.add_distribution_python(image)
     archive = _archive(install_product if preinstalled else None)
     subprocess.run(["tar", "-xp", "-C", str(image)], input=archive, check=True)
     for name in (DEBIAN_PACKAGES, *SUNDOG_STATE):
@@ -177,7 +180,7 @@ def _install_lab(image: Path) -> None:
     if not os.path.exists(SYSTEM_SHELL):
         raise ImageError(f"a lab needs ksh93 as the /bin/sh of its hosts; install it by running {HERE / 'packages'}")
     lab = image / "usr/lib/sunlab/lib/sunlab"
-    compile_source(SYSTEM_PYTHON, HERE)
+    compile_source(HERE)
     shutil.copytree(HERE, lab, ignore=shutil.ignore_patterns("image", "solaris", "demo", "measure", "product"))
     shutil.copytree(HERE / "image", image, dirs_exist_ok=True, symlinks=True, ignore=shutil.ignore_patterns("lib"))
     if (HERE / "image/lib").exists():
@@ -197,7 +200,7 @@ def _install_lab(image: Path) -> None:
     for name in ("usr/bin/sh", "usr/sbin/sh"):
         (image / name).symlink_to(SYSTEM_SHELL)
     (image / "usr/bin/setpgrp").symlink_to("setsid")  # setpgrp(2) also creates a session
-    precompile(SYSTEM_PYTHON, image / "usr/lib/sunlab/lib")
+    precompile(image / "usr/lib/sunlab/lib")
 
 
 def add_zfs_commands(image: Path) -> None:
@@ -269,39 +272,40 @@ def write_script(path: Path, text: str) -> None:
 
 
 @functools.lru_cache(maxsize=None)
-def compile_source(python: str, directory: Path) -> None:
+def compile_source(directory: Path) -> None:
     """Compile the source once for all labs, if possible.
 
     The bytecode is copied with the source and stays valid by its timestamp.
     """
     subprocess.run(
-        [python, "-m", "compileall", "-qq", str(directory)],
+        [sys.executable, "-m", "compileall", "-qq", str(directory)],
         check=False,
         env={**os.environ, "PYTHONDONTWRITEBYTECODE": ""},
     )
 
 
-def precompile(python: str, directory: Path) -> None:
+def precompile(directory: Path) -> None:
     subprocess.run(
-        [python, "-m", "compileall", "-q", str(directory)],
+        [sys.executable, "-m", "compileall", "-q", str(directory)],
         check=True,
         env={**os.environ, "PYTHONDONTWRITEBYTECODE": ""},
     )
 
 
-def install_product(image: Path) -> None:
-    """Lay the package out as pkg/build does, and install it as pkg does."""
-    with _build_tools() as (layout, wheels), _locked(CACHE):
+def install_product(image: Path, python: str = sys.executable) -> None:
+    """Lay the package out as pkg/build does, with byte code for `python`, and install it as pkg does."""
+    with _build_tools() as (layout, _), _locked(CACHE):
+        wheels = runpy.run_path(str(PARTS / "pkg/wheels.py"))  # an earlier release gets its own libraries
         try:
-            carried = wheels.fetch(CACHE / "wheels")
-        except wheels.FetchError as error:
+            carried = wheels["fetch"](CACHE / "wheels")
+        except wheels["FetchError"] as error:
             raise ImageError(str(error)) from error
         source = layout.Source(PARTS, HERE.parent)
         try:
             if (PARTS / "pkg/layout.py").exists():
                 version = runpy.run_path(str(HERE.parent / "sundog/version.py"))["VERSION"]
                 release = layout.Release(version, "lab", time.strftime("%Y-%m-%d"))
-                actions = layout.lay_out(source, release, carried, [SYSTEM_PYTHON], PROTO)
+                actions = layout.lay_out(source, release, carried, [python], PROTO)
             else:  # the tree of release 0.1.0, whose package had no byte code
                 libraries = [item for wheel in carried for item in layout.from_wheel(wheel)]
                 actions = layout.write([*layout.from_tree(source), *libraries], PROTO)
@@ -336,7 +340,7 @@ def _locked(directory: Path) -> Iterator[None]:
 
 def add_python_packages(image: Path, names: Sequence[str]) -> None:
     """Copy distributions and their dependencies from this Python environment to the image's site-packages."""
-    copy_distributions(image / SITE_PACKAGES, names)
+    copy_distributions(image / host_python.SITE_PACKAGES.lstrip("/"), names)
 
 
 def copy_distributions(site_packages: Path, names: Sequence[str]) -> None:
@@ -361,7 +365,7 @@ def copy_distributions(site_packages: Path, names: Sequence[str]) -> None:
             if ".." not in file.parts and file.suffix != ".pyc":
                 _copy_with_byte_code(Path(str(file.locate())), site_packages / file)
     if copied:
-        subprocess.run([SYSTEM_PYTHON, "-m", "compileall", "-qq", str(site_packages)], check=False)
+        subprocess.run([sys.executable, "-m", "compileall", "-qq", str(site_packages)], check=False)
 
 
 def required_names(distribution: importlib.metadata.Distribution) -> list[str]:

@@ -17,6 +17,7 @@ from typing import Callable, Mapping
 from sunlab import _boot_environments, linux
 from sunlab.fault import _crash_dumps
 from sunlab.linux import MS_BIND, MS_PRIVATE, MS_REC
+from sunlab.process_calls import exec_python
 from sunlab.storage import renamed_disks
 
 #: The devices of the host that a node sees.
@@ -60,11 +61,7 @@ def prepare(
     driver(root)
     linux.change_root(root)
     linux.sethostname(node)
-    os.execve(
-        "/usr/bin/python3",
-        ["svc.startd", "-IS", "-c", BOOT],
-        {"PATH": "/usr/sbin:/usr/bin", "LC_ALL": "C", "HOME": "/root"},
-    )
+    exec_python("svc.startd", BOOT, [], {"PATH": "/usr/sbin:/usr/bin", "LC_ALL": "C", "HOME": "/root"})
 
 
 def make_devices(dev: str) -> None:

@@ -220,7 +220,8 @@ class Lab:
         deadline = time.monotonic() + timeout
         while not self._is_booted(node):
             if time.monotonic() > deadline:
-                raise LabError(f"node {node} did not boot within {timeout:g} s; see {self.places.node(node)}/power.log")
+                log = power.read_log(self.places.node(node))
+                raise LabError(f"node {node} did not boot within {timeout:g} s; its log ends with:\n{log}")
             time.sleep(0.05)
 
     def _is_booted(self, node: str) -> bool:

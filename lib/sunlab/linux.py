@@ -8,6 +8,8 @@ import ctypes
 import os
 import select
 
+from sunlab.process_calls import open_pidfd
+
 _libc = ctypes.CDLL(None, use_errno=True)
 
 CLONE_NEWNS = 0x00020000
@@ -136,7 +138,7 @@ def wait_for_exit(pid: int) -> None:
 
 def exits_within(pid: int, within_s: float) -> bool:
     try:
-        handle = os.pidfd_open(pid)
+        handle = open_pidfd(pid)
     except ProcessLookupError:
         return True
     result = select.select([handle], [], [], within_s)[0]

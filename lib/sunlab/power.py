@@ -46,7 +46,12 @@ def switch_on(spec: Spec, places: LabPaths, node: str) -> None:
     with os.fdopen(ready, "rb") as pipe:
         reply = pipe.read()
     if reply != b"on":
-        raise RuntimeError(f"node {node} did not boot: see {directory}/power.log")
+        raise RuntimeError(f"node {node} did not boot; its log ends with:\n{read_log(directory)}")
+
+
+def read_log(directory: Path) -> str:
+    """Return the end of a node's power.log, for an error that outlasts the lab and its files."""
+    return (directory / "power.log").read_text(encoding="utf-8", errors="replace")[-2000:].rstrip()
 
 
 def _daemonise(log: Path, keep: int) -> None:

@@ -7,6 +7,7 @@ import sys
 
 from sunlab.net.command_line import NetUsageError, parse_options
 from sunlab.platform import here
+from sunlab.process_calls import open_pidfd
 from sunlab.zones import registry
 
 USAGE = "usage: zlogin [ -nQCES ] [ -e cmdchar ] [-l user] zonename [command [args ...] ]\n"
@@ -96,7 +97,7 @@ def enter_zone(zone: str, init: int, opts: dict[str, str], command: list[str]) -
     write_unless_quiet(opts, f"[Connected to zone '{zone}' {name.removeprefix('/dev/')}]\n")
     with terminal.RawMode(0, master):
         child = processes.start_in_zone(init, group, login, name)
-        terminal.relay(0, 1, master, escape_character(opts), os.pidfd_open(child))
+        terminal.relay(0, 1, master, escape_character(opts), open_pidfd(child))
     os.close(slave)
     os.close(master)  # hangs up the remaining processes of the session
     os.waitpid(child, 0)

@@ -38,7 +38,7 @@ class ZpoolResult:
 
 def run(*argv: str, program: str = ZFS_FUSE_ZPOOL, variables: dict[str, str] | None = None) -> ZpoolResult:
     """Run a program until it exits. Its outputs go to in-memory files, so there are no pipes to drain."""
-    outputs = [os.memfd_create("zpool"), os.memfd_create("zpool")]
+    outputs = [os.open("/dev/shm", os.O_TMPFILE | os.O_RDWR, 0o600) for _ in range(2)]
     actions = [(os.POSIX_SPAWN_DUP2, outputs[0], 1), (os.POSIX_SPAWN_DUP2, outputs[1], 2)]
     pid = posix.posix_spawn(program, [program, *argv], {**os.environ, **(variables or {})}, file_actions=actions)
     _, status = os.waitpid(pid, 0)

@@ -23,4 +23,6 @@ def add_options(parser: argparse.ArgumentParser) -> None:
         action="store_true",
         help="leave the lab running, with its web console on this machine's loopback address",
     )
-    parser.add_argument("--keep", action="store_true", help="leave the lab running (see: sunlab status demo)")
+    parser.add_argument(
+        "--keep", action="store_true", help="leave the lab running if the demo succeeds (see: sunlab status demo)"
+    )

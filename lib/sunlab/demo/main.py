@@ -157,30 +157,32 @@ def run_demo(options: argparse.Namespace) -> int:
     try:
         file = kind.copy_files(directory)
         lab = Lab.up(console.add_office_host(file, "10.77.0.9/24") if options.console else file)
-    except (LabError, OSError) as error:
+    except (LabError, OSError, RuntimeError, subprocess.SubprocessError) as error:
         shutil.rmtree(directory)
         print(f"demo: {error}", file=sys.stderr)
         return 3
-    demo = kind(lab, directory)
     instructions = ""
+    is_kept = False
     try:
+        demo = kind(lab, directory)
         for node in demo.nodes:
             lab.wait_booted(node, 60)
         demo.run()
         if options.console:
             log_step("starting the console on a fourth host, outside the cluster")
             instructions = console.open_console(lab, "10.77.0.9", demo.nodes)
+        is_kept = (options.keep or options.console) and not demo.report.failed_checks()
     except (DemoFailed, LabError, subprocess.TimeoutExpired) as error:
         demo.report.problems.append(str(error))
     finally:
-        if options.keep or instructions:
+        if is_kept:
             log_step(f"the lab is left running; to remove it, run: {'' if INSTALLED else 'bin/'}sunlab down demo")
         else:
             lab.down()
             shutil.rmtree(directory)
     if options.json:
         Path(options.json).write_text(demo.report.json(), encoding="utf-8")
-    print("\n".join(demo.report.lines()) + instructions)
+    print("\n".join(demo.report.lines()) + (instructions if is_kept else ""))
     faults = demo.report.failed_checks()
     for fault in faults:
         print(f"demo: {fault}", file=sys.stderr)

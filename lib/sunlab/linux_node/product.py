@@ -15,11 +15,12 @@ import venv
 from pathlib import Path
 from typing import Sequence
 
+from sunlab import host_python
 from sunlab.image import (
+    CACHE,
     HERE,
     PACKAGE,
     PARTS,
-    SYSTEM_PYTHON,
     ImageError,
     compile_source,
     copy_distributions,
@@ -28,7 +29,7 @@ from sunlab.image import (
 
 #: The virtual environment on a node.
 ENVIRONMENT = "/opt/sundog"
-_SITE_PACKAGES = "lib/python{}.{}/site-packages".format(*sys.version_info)
+_SITE_PACKAGES = f"lib/{host_python.NAME}/site-packages"
 _SCRIPT = """\
 #!{environment}/bin/python3
 import sys
@@ -40,6 +41,7 @@ if __name__ == "__main__":
 
 def install(image: Path, preinstalled: bool, python_packages: Sequence[str]) -> None:
     """Add the virtual environment with `python_packages` to the image, and Sundog if it is `preinstalled`."""
+    host_python.install(image, CACHE, "/usr/local/bin")
     environment = image / ENVIRONMENT.lstrip("/")
     environment.mkdir(parents=True)
     subprocess.run(["tar", "-xp", "-C", str(environment)], input=_archive(preinstalled), check=True)
@@ -54,6 +56,7 @@ def _archive(preinstalled: bool) -> bytes:
     with tempfile.TemporaryDirectory() as directory:
         environment = Path(directory)
         venv.EnvBuilder(symlinks=True).create(environment)
+        _use_python_of_node(environment)
         for script in (environment / "bin").glob("[Aa]ctivate*"):
             script.write_text(script.read_text(encoding="utf-8").replace(directory, ENVIRONMENT), encoding="utf-8")
         if preinstalled:
@@ -62,13 +65,22 @@ def _archive(preinstalled: bool) -> bytes:
         return subprocess.run(command, stdout=subprocess.PIPE, check=True).stdout
 
 
+def _use_python_of_node(environment: Path) -> None:
+    for link in (environment / "bin").iterdir():
+        if link.is_symlink():
+            link.unlink()
+            link.symlink_to(host_python.EXECUTABLE)
+    settings = f"home = {Path(host_python.EXECUTABLE).parent}\ninclude-system-site-packages = false\n"
+    (environment / "pyvenv.cfg").write_text(settings, encoding="utf-8")
+
+
 def _install_sundog(environment: Path) -> None:
     try:
         distribution = importlib.metadata.distribution("sundog")
     except importlib.metadata.PackageNotFoundError:
         raise ImageError(f"a Linux node needs Sundog to be installed for {sys.executable}; run bin/bootstrap") from None
     site_packages = environment / _SITE_PACKAGES
-    compile_source(SYSTEM_PYTHON, HERE.parent / "sundog")
+    compile_source(HERE.parent / "sundog")
     shutil.copytree(HERE.parent / "sundog", site_packages / "sundog")
     manifest = PACKAGE.read_text(encoding="utf-8")
     for source, target in re.findall(r"^file (\S+) path=usr/lib/sundog/lib/(\S+/manual_pages/\S+)", manifest, re.M):

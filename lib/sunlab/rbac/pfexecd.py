@@ -16,6 +16,7 @@ import socket
 import struct
 from typing import Any, NamedTuple
 
+from sunlab.process_calls import open_pidfd
 from sunlab.rbac.database import load, lookup_user_name
 from sunlab.rbac.files import read_lines
 from sunlab.rbac.rights import find_execution
@@ -149,14 +150,14 @@ def wait_for_command(pid: int, caller: socket.socket) -> int:
     """
     import select
 
-    handle = os.pidfd_open(pid)
+    handle = open_pidfd(pid)
     waiting: list[Any] = [handle, caller]
     while True:
         ready = select.select(waiting, [], [])[0]
         if handle in ready:
             return os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
         for byte in caller.recv(64) or b"\x01":  # each byte is a signal that the caller received
-            signal.pidfd_send_signal(handle, byte)
+            os.kill(pid, byte)  # the pid is not reused before this process has reaped it
         if ready and not _is_connected(caller):
             waiting.remove(caller)
 

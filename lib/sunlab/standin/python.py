@@ -1,4 +1,4 @@
-"""Makes Debian's Python behave like that of OmniOS or Solaris. python.c calls `adapt` before a program runs."""
+"""Makes a node's Python behave like that of OmniOS or Solaris. python.c calls `adapt` before a program runs."""
 
 import _socket
 import fcntl

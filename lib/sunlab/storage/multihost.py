@@ -10,6 +10,8 @@ from __future__ import annotations
 import os
 import time
 
+from sunlab.process_calls import exec_python
+
 RECORD_OFFSET = 1 << 20
 RECORD_SIZE = 4096
 MAGIC = "sunlab-multihost 1\n"
@@ -121,7 +123,7 @@ def start(pool: str, pool_disks: list[str]) -> None:
         null = os.open(os.devnull, os.O_RDWR)
         for number in (0, 1, 2):
             os.dup2(null, number)
-        os.execv("/usr/bin/python3", ["zfs-multihost", "-IS", "-c", HEARTBEAT, pool, *pool_disks])
+        exec_python("zfs-multihost", HEARTBEAT, [pool, *pool_disks], {"PATH": "/usr/sbin:/usr/bin", "LC_ALL": "C"})
 
 
 def stop(pool: str) -> None:

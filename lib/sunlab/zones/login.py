@@ -82,15 +82,22 @@ def password_hash(user: str) -> str | None:
     return next((row[1] for row in rows if row[0] == user), None)
 
 
+def _is_password(given: str, expected_hash: str) -> bool:
+    import ctypes
+
+    crypt = ctypes.CDLL("libcrypt.so.1").crypt
+    crypt.restype = ctypes.c_char_p
+    return bool(crypt(os.fsencode(given), expected_hash.encode()) == expected_hash.encode())
+
+
 def main(user: str) -> None:
     """Complete a console login after the user name was entered: ask for the password, if the user has one."""
     expected = password_hash(user)
     if expected != "":
-        import crypt
         import getpass
 
         given = getpass.getpass("Password: ")
-        if not expected or crypt.crypt(given, expected) != expected:
+        if not expected or not _is_password(given, expected):
             sys.stdout.write("Login incorrect\n")
             sys.exit(1)
     Login(user, None, "vt100").exec_shell()

@@ -16,6 +16,7 @@ import signal
 import socket
 import time
 
+from sunlab.process_calls import open_pidfd
 from sunlab.smf import client
 from sunlab.zones import config, registry, smf_instance
 from sunlab.zones.goals import RETRY_DELAY_S, GoalsWatch
@@ -214,7 +215,7 @@ class SvcZones:
             word, _, pid = message.partition(" ")
             if word == "acting":
                 try:
-                    self.acting[os.pidfd_open(int(pid))] = (int(pid), zone)
+                    self.acting[open_pidfd(int(pid))] = (int(pid), zone)
                 except ProcessLookupError:
                     pass  # The process has already exited.
             elif word == "acted":
@@ -319,7 +320,7 @@ class SvcZones:
         )
         os.close(log)
         os.close(null)
-        self.jobs[os.pidfd_open(pid)] = (pid, zone)
+        self.jobs[open_pidfd(pid)] = (pid, zone)
 
     def job_ended(self, descriptor: int) -> None:
         pid, zone = self.jobs.pop(descriptor)

@@ -18,6 +18,7 @@ import sys
 
 from sunlab.net import exclusive_links, zone_isolation
 from sunlab.platform import here
+from sunlab.process_calls import exec_python, open_pidfd
 from sunlab.zones import _delegation, _held_mounts, _kstats, config, registry
 from sunlab.zones.boot import bootargs, console, links, on_demand_vnics, scratch
 from sunlab.zones.boot.bootargs import BootArguments
@@ -175,7 +176,7 @@ class ZoneDaemon:
 
     def adopt(self, run_state: RunningZone) -> None:
         if run_state.state in ("running", "shutting_down") and run_state.init:
-            self.init_pidfd = os.pidfd_open(run_state.init)
+            self.init_pidfd = open_pidfd(run_state.init)
             if links.is_exclusive_ip(self.zone_config):
                 self.network = os.open(f"/proc/{run_state.init}/ns/net", os.O_RDONLY)
 
@@ -354,7 +355,7 @@ class ZoneDaemon:
         registry.save_run_state(
             self.zone, RunningZone(run_state.number if run_state else 0, init, os.getpid(), "ready")
         )
-        self.init_pidfd = os.pidfd_open(init)
+        self.init_pidfd = open_pidfd(init)
         plan = b""
         if exclusive_ip:
             self.network = os.open(f"/proc/{init}/ns/net", os.O_RDONLY)
@@ -400,12 +401,8 @@ class ZoneDaemon:
             if brand in GUESTS:
                 # Process 1 loses a signal that it neither handles nor blocks, and the interpreter starts slowly.
                 signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
-                os.execve("/usr/bin/python3", [GUESTS[brand], "-IS", "-c", GUEST, self.zone], processes.ENVIRONMENT)
-            os.execve(
-                "/usr/bin/python3",
-                ["svc.startd", "-IS", "-c", BOOT, self.zone, arguments.milestone],
-                processes.ENVIRONMENT,
-            )
+                exec_python(GUESTS[brand], GUEST, [self.zone], processes.ENVIRONMENT)
+            exec_python("svc.startd", BOOT, [self.zone, arguments.milestone], processes.ENVIRONMENT)
         except Exception as error:  # noqa: BLE001 - a forked child must not return into its parent's code
             os.write(write_end, str(error).encode())
         finally:

@@ -1,5 +1,6 @@
 """The size of the package's files, with byte code for the machine's own Python."""
 
+import sys
 import time
 
 from bench.plan import Figures, Plan
@@ -13,7 +14,7 @@ def measure(plan: Plan) -> Figures:
         for tree in plan.trees:
             source = layout.Source(tree.top, tree.top / "lib")
             release = layout.Release(tree.name, "lab", time.strftime("%Y-%m-%d"))
-            actions = layout.lay_out(source, release, carried, [image.SYSTEM_PYTHON], tree.proto)
+            actions = layout.lay_out(source, release, carried, [sys.executable], tree.proto)
             whole, least = layout.measure_footprint(actions, tree.proto)
             figures.add(tree.name, {"With all facets off, MB": least / 2**20, "The whole package, MB": whole / 2**20})
     return figures

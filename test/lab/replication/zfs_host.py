@@ -10,6 +10,7 @@ import os
 import shutil
 import socket
 import subprocess
+import sys
 import tempfile
 import time
 from pathlib import Path
@@ -105,7 +106,7 @@ def private_mounts() -> Iterator[None]:
 def install_lab_commands(layer: Path) -> None:
     """Cover the machine's zfs, zpool, mount and umount, and hide the machine's own ZFS state and disks."""
     image.add_zfs_commands(layer)
-    image.write_script(layer / "usr/sbin/zpool", image.LAUNCHER.format(python=image.SYSTEM_PYTHON, name="zpool"))
+    image.write_script(layer / "usr/sbin/zpool", image.LAUNCHER.format(python=sys.executable, name="zpool"))
     first_line, _, script = (image.HERE / "image/usr/sbin/zfs").read_text().partition("\n")
     image.write_script(layer / "usr/sbin/zfs", f"{first_line}\nexport LD_PRELOAD={SHIM} SUNLAB_ZFS_SKIP=sync\n{script}")
     shutil.copy2(HERE / "mount", layer / "usr/sbin/mount")

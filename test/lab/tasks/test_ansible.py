@@ -3,6 +3,7 @@
 import re
 import shutil
 import subprocess
+import sys
 
 import pytest
 
@@ -11,6 +12,7 @@ from lab.example_hosts import ExampleSite, describe_host, describe_lab
 from lab.system_packages import REPOSITORY, publish
 from sundog.version import VERSION
 from sunlab import image
+from sunlab.host_python import DISTRIBUTION_PYTHON
 from sunlab.ips.manifest import Action, Manifest
 from sunlab.ips.repository import Repository
 from sunlab.lab import Lab
@@ -37,7 +39,7 @@ def build_package(target, folder):
     with image._build_tools() as (layout, wheels), image._locked(image.CACHE):
         release = layout.Release(VERSION, "lab", "2020-01-01")
         source = layout.Source(TOP, TOP / "lib")
-        actions = layout.lay_out(source, release, wheels.fetch(), [image.SYSTEM_PYTHON], image.PROTO)
+        actions = layout.lay_out(source, release, wheels.fetch(), [sys.executable], image.PROTO)
         Repository.create(str(folder))
         repository = Repository(str(folder))
         repository.set_publisher("sundog")
@@ -69,7 +71,8 @@ class Admin:
         """Run the page's command under this heading. Return the number of changed tasks, and the output."""
         ((_, line),) = ANSIBLE.steps(heading)
         done = subprocess.run(
-            f"{line} {options}",
+            # Debian's Ansible sends modules that do not run on the latest Python.
+            f"{line} -e ansible_python_interpreter={DISTRIBUTION_PYTHON} {options}",
             shell=True,
             cwd=self.folder,
             env=self.environment,

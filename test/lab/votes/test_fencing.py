@@ -11,6 +11,7 @@ from lab.chaos_site import journal
 from lab.reusable_site import PATIENCE_S, LabCache, ReusableSite
 from lab.site import layout
 from sundog.fence.parts.device import Device
+from sunlab.host_python import DISTRIBUTION_PYTHON
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(900), pytest.mark.xdist_group("fencing")]
 
@@ -20,6 +21,7 @@ PASSWORD = "/etc/sundog/bmc"
 INTERFACES = ("net0", "net1", "net2")
 #: The group tcp fails to stop on a node that has this file. A reboot removes it.
 STUCK = "/tmp/stuck"
+AGENT = "/usr/sbin/fence_ipmilan"
 DEBIAN_LIBRARIES = Path("/usr/lib/python3/dist-packages")
 
 
@@ -77,6 +79,9 @@ def write_lab_files(folder: Path) -> Path:
     for pattern in ("pexpect/*.py", "ptyprocess/*.py", "pycurl.*.so"):
         for path in DEBIAN_LIBRARIES.glob(pattern):
             lab["files"][f"/usr/share/fence/{path.relative_to(DEBIAN_LIBRARIES)}"] = str(path)
+    script = Path(AGENT).read_text().replace("/usr/bin/python3", DISTRIBUTION_PYTHON, 1)  # pycurl is built for that
+    (folder / "agent").write_text(script)
+    lab["files"][AGENT] = {"from": "agent", "mode": "0755"}
     file.write_text(json.dumps(lab))
     cluster = yaml.safe_load((folder / "cluster.yaml").read_text())
     cluster["fence"] = fence_section(ipmi, manual)

@@ -7,6 +7,7 @@ import os
 import signal
 from _struct import pack
 
+from sunlab.process_calls import open_pidfd
 from sunlab.zones.login import Login
 
 NEWNS = 0x00020000
@@ -60,7 +61,7 @@ def start_in_zone(init: int, group: str, login: Login, terminal: str = "") -> in
 
     `terminal` is the path, in the zone, of the child's terminal.
     """
-    process = os.pidfd_open(init)
+    process = open_pidfd(init)
     join_namespaces(process, NEWPID)
     pid = fork_into(group)
     if pid == 0:
@@ -95,7 +96,7 @@ def open_terminal(init: int) -> tuple[int, int, str]:
     import socket
 
     parent_end, child_end = socket.socketpair(socket.AF_UNIX, socket.SOCK_STREAM)
-    process = os.pidfd_open(init)
+    process = open_pidfd(init)
     child = os.fork()
     if child == 0:
         try:
