@@ -2,11 +2,11 @@
 
 import runpy
 import shutil
+import subprocess
 import sys
 from pathlib import Path
 from typing import Sequence
 
-import interpreter
 import layout
 import pkgfmt
 import publishing
@@ -43,9 +43,10 @@ def main(arguments: Sequence[str] = ()) -> None:
         carried = wheels.fetch()
     except wheels.FetchError as error:
         sys.exit(f"pkg/build: {error}")
-    pythons = interpreter.find_pythons()[-1:]  # a node runs only its newest Python
-    actions = layout.lay_out(layout.Source(TOP, TOP / "lib"), release, carried, pythons, PROTO)
-    print(f"byte code for: {', '.join(Path(python).name for python in pythons) or 'no Python'}")
+    best = subprocess.run(["/bin/sh", TOP / "pkg/python", "--best"], capture_output=True, text=True, check=False)
+    python = best.stdout.strip() or sys.executable  # a node like this host runs only that Python
+    actions = layout.lay_out(layout.Source(TOP, TOP / "lib"), release, carried, [python], PROTO)
+    print(f"byte code for: {python}")
     manifest = OUT / "sundog.p5m"
     manifest.write_text(pkgfmt.formatted(actions), encoding="utf-8")
     commands = OUT / "sundog-clusterpro.p5m"

@@ -1,4 +1,4 @@
-"""Restarts a script under a supported Python if python3 is too old, as it is on Solaris 11.4 before SRU 54.
+"""Restarts a script under a supported Python if python3 is too old, as it is on OpenIndiana and on Debian 12.
 
 As a program, this prints the path of that Python. This file and pkg/build and pkg/wheels.py must compile on Python 3.4.
 """
@@ -9,11 +9,12 @@ import subprocess
 import sys
 
 #: The supported versions. test/unit/pkg/test_python_versions.py compares the shell scripts and the manual with them.
-PYTHON_VERSIONS = ("3.9", "3.10", "3.11", "3.12", "3.13", "3.14", "3.15")
-_IS_SUPPORTED = "import sys; sys.exit(sys.version_info < (3, 9))"
-_ADVICE = """ needs Python 3.9 or later, and found only an older one on the PATH.
-On Solaris 11.4, run 'pkg install runtime/python-39', which needs SRU 30 or CBE 11.4.42, or a later one.
-On Debian and Ubuntu, install a package such as python3.9 with python3.9-venv."""
+PYTHON_VERSIONS = ("3.13", "3.14", "3.15")
+_IS_SUPPORTED = "import sys; sys.exit(sys.version_info < (3, 13))"
+_ADVICE = """ needs Python 3.13 or later, and found only an older one on the PATH.
+On Solaris 11.4, run 'pkg install runtime/python-313'; Sundog needs SRU 81 or CBE 11.4.81, or a later one.
+On OpenIndiana, run 'pkg install runtime/python-314'.
+On Linux, run 'bin/bootstrap python', and then this script with .venv/bin/python."""
 
 
 def find_pythons() -> "list[str]":
@@ -29,7 +30,7 @@ def find_pythons() -> "list[str]":
 
 def restart_if_too_old() -> None:
     """Return if this Python is supported. Otherwise become the newest one, or exit with advice."""
-    if sys.version_info >= (3, 9):
+    if sys.version_info >= (3, 13):  # noqa: UP036
         return
     pythons = find_pythons()
     if not pythons:

@@ -22,6 +22,9 @@ jobs:
         with:
           fetch-depth: 0  # the package's version counts the commits
           persist-credentials: false
+      - uses: actions/setup-python@v6
+        with:
+          python-version-file: .python-version
       - name: Fetch the carried libraries and the earlier releases
         env:
           GH_TOKEN: ${{ github.token }}

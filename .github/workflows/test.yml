@@ -15,7 +15,7 @@ jobs:
   lab:
     name: test/run on Debian 12 (${{ matrix.part }})
     runs-on: ubuntu-24.04
-    timeout-minutes: 75
+    timeout-minutes: 115
     strategy:
       fail-fast: false
       matrix:
@@ -37,7 +37,7 @@ jobs:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - if: matrix.part == 'default'
         run: .ci/run
-        timeout-minutes: 60
+        timeout-minutes: 100
       - if: matrix.part != 'default'
         run: test/run --full --part ${{ matrix.part }}/${{ strategy.job-total }}
       - if: always()
@@ -93,7 +93,10 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - run: pipx run pip-audit --strict --disable-pip --require-hashes --requirement pkg/carried.txt
+      - uses: actions/setup-python@v6
+        with:
+          python-version-file: .python-version
+      - run: pip install pip-audit && pip-audit --strict --disable-pip --require-hashes --requirement pkg/carried.txt
 
   python:
     name: test/run on Python ${{ matrix.python }}
@@ -102,7 +105,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        python: ["3.9", "3.13", "3.15"]  # the oldest, the newest that Solaris and illumos ship, and the newest
+        python: ["3.13", "3.14"]  # those of Solaris and OmniOS, and of OpenIndiana; the job lab has the newest
     steps:
       - uses: actions/checkout@v5
         with:

@@ -24,7 +24,7 @@ FACETS = {
         "The web console, the HTTP API, the metrics, `sundog builder` and `sundog schema`",
         """sundog.console sundog.console.builder.wizards.clusterpro_upload sundog.console.builder.wizards.new_cluster
         sundog.console.builder.wizards.survival sundog.cli.builder sundog.cli.schema sundog.config.json_schema
-        sundog.config.references anyio asn1crypto exceptiongroup h11 jinja2 markdown markupsafe prometheus_client
+        sundog.config.references anyio asn1crypto h11 jinja2 markdown markupsafe prometheus_client
         starlette typing_extensions uvicorn""",
     ),
     "sundog.importer": ("`sundog import`", "sundog.clusterpro.importer sundog.cli.import"),
@@ -45,7 +45,7 @@ FACETS = {
     "sundog.driver.pexpect": ("The monitor type `console`", "pexpect ptyprocess"),
     "sundog.driver.postgresql": (
         "The monitor type `postgresql`",
-        """pg8000 asn1crypto dateutil scramp six sundog.monitor.parts.certificate_expiry
+        """pg8000 asn1crypto dateutil scramp sundog.monitor.parts.certificate_expiry
         sundog.monitor.parts.sql.pg_connection""",
     ),
     SMB: (

@@ -1,7 +1,7 @@
 """Compiles the installed library: python -IS -X no_debug_ranges bytecode.py compile|remove LIBRARY [DELIVERED_TAG…]
 
 A coordinator that restarts must be back before its lease ends, so it must not have to compile. The package delivers
-byte code for the newest Python of the build host. If a node's newest Python is another one, svc:/system/sundog/upgrade
+byte code for one Python of the build host. If /usr/lib/sundog/python prefers another one, svc:/system/sundog/upgrade
 compiles there before it restarts the daemons, and removes that byte code again when the package is uninstalled.
 
 Every file holds the hash of its source (PEP 552), which Python checks on import. Stale byte code is therefore never
@@ -14,6 +14,7 @@ import importlib.util
 import marshal
 import os
 import sys
+import warnings
 from pathlib import Path
 from typing import Collection
 
@@ -79,6 +80,7 @@ def main(arguments: list[str]) -> int:
         sys.exit(USAGE)
     action, library, *delivered_tags = arguments
     os.umask(0o022)
+    warnings.simplefilter("ignore", SyntaxWarning)  # pysmb has an invalid escape sequence in a docstring
     try:
         if action == "remove":
             remove_undelivered(Path(library), delivered_tags)

@@ -4,7 +4,7 @@ The callers send and receive the bytes themselves. Import this module inside a c
 """
 
 import ipaddress
-from typing import Any, NamedTuple, Optional
+from typing import NamedTuple, Optional
 
 import dns.exception
 import dns.flags
@@ -17,8 +17,6 @@ import dns.tsig
 from sundog.messages import msg
 
 HEADER_BYTES = 12
-#: A reply of 64 KiB needs fewer reads than this, unless its names are long chains of compression pointers.
-_MAX_READS = 200_000
 
 
 class MalformedMessage(ValueError):
@@ -30,18 +28,6 @@ class Header(NamedTuple):
     is_response: bool
     is_authoritative: bool
     is_truncated: bool
-
-
-class _BoundedWire(bytes):
-    """A message that limits the parser's work. dnspython follows any number of compression pointers in a name."""
-
-    reads = 0
-
-    def __getitem__(self, index: Any) -> Any:
-        self.reads += 1
-        if self.reads > _MAX_READS:
-            raise dns.exception.FormError
-        return super().__getitem__(index)
 
 
 def build_query(name: str, record_type: int, *, recursive: bool, key: Optional[dns.tsig.Key] = None) -> bytes:
@@ -97,7 +83,7 @@ def _parse(reply: bytes, sections: int) -> dns.message.Message:
     if len(reply) < HEADER_BYTES:
         raise MalformedMessage(msg("the header is incomplete"))
     header = reply[: 4 + 2 * sections].ljust(HEADER_BYTES, b"\0")
-    wire = _BoundedWire(header + reply[HEADER_BYTES:])
+    wire = header + reply[HEADER_BYTES:]
     try:
         return dns.message.from_wire(wire, one_rr_per_rrset=True, ignore_trailing=True)
     except dns.exception.DNSException as error:

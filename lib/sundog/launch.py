@@ -1,7 +1,6 @@
 """Runs a module like `python -m`, but never from the current directory: python -I launch.py -m MODULE [ARGUMENT…].
 
-`python -m` searches the current directory first, and -P, which prevents that, needs Python 3.11. runpy is not used,
-because its imports take as long as the start of Python itself.
+It finds the library beside this file. runpy is not used, because its imports take as long as the start of Python.
 """
 
 import gc

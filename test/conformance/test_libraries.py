@@ -10,8 +10,8 @@ from conformance.target import Target, folder
 from conformance.zone import Zone
 from sunlab.standin import abi
 
-#: The newest Python, found as the package finds it.
-PYTHON = "$(ls /usr/bin/python3.9 /usr/bin/python3.1[0-4] 2>/dev/null | sort -t. -k2n | tail -1)"
+#: The newest supported Python.
+PYTHON = "$(ls /usr/bin/python3.1[3-9] 2>/dev/null | sort -t. -k2n | tail -1)"
 LIBC = "import ctypes, errno, os, socket\nlibc = ctypes.CDLL('libc.so.1', use_errno=True)\n"
 NOBODY = "os.setuid(60001)\n"
 

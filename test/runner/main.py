@@ -23,6 +23,7 @@ from runner.tiers import (
     run_new_seeds,
     run_quick,
     run_slow,
+    run_unit,
 )
 from source_tree import TOP
 
@@ -77,7 +78,7 @@ def parse_arguments() -> tuple[argparse.Namespace, list[str]]:
     """Return the runner's own options, and the words that go to pytest."""
     parser = argparse.ArgumentParser(prog="test/run", add_help=False, allow_abbrev=False)
     tiers = parser.add_mutually_exclusive_group()
-    for tier in ("quick", "slow", "full", "new-seeds", "merge"):
+    for tier in ("quick", "unit", "slow", "full", "new-seeds", "merge"):
         tiers.add_argument(f"--{tier}", dest="tier", action="store_const", const=tier, default="default")
     parser.add_argument("--part", type=parse_part, metavar="K/N")
     chosen, options = parser.parse_known_args()
@@ -85,7 +86,7 @@ def parse_arguments() -> tuple[argparse.Namespace, list[str]]:
         parser.error(f"--part needs --full or --new-seeds, as in: test/run --full --part {chosen.part}")
     # Every stage gets the options, so these would put tests into the wrong stages.
     has_selection = any(word.startswith("-m") or is_test_path(word) for word in options)
-    if chosen.tier in ("slow", "full") and has_selection:
+    if chosen.tier in ("unit", "slow", "full") and has_selection:
         parser.error(f"--{chosen.tier} runs a whole tier; to select tests by path or marker, leave it out")
     if chosen.tier == "new-seeds" and options:
         parser.error(f"--new-seeds runs no pytest, so leave out '{options[0]}'")
@@ -122,6 +123,8 @@ def main() -> int:
         signal.signal(signal.SIGHUP, run.note_signal)
     if chosen.tier == "quick":
         run_quick(run, options)
+    elif chosen.tier == "unit":
+        run_unit(run, options)
     elif chosen.tier == "slow":
         run_slow(run, options)
         if all(result == Result("packages", "passed", result.seconds) for result in run.results):

@@ -32,8 +32,8 @@ EFFECT_SEEDS = 400
 DEFECT_SEEDS = 200
 NEW_SEEDS = range(10**6, 10**12)  # far from the seeds that tests use
 FORMATTED = ["lib", "test", "pkg", "pkg/build", "pkg/generate", "setup.py"]
-#: These tests only compute, and PyPy runs them twice as fast.
-FOR_PYPY = ["test/simulation/groups", "test/simulation/votes", "test/simulation/harness/test_script.py"]
+#: These tests only compute, so they can run in the background.
+SCENARIOS = ["test/simulation/groups", "test/simulation/votes", "test/simulation/harness/test_script.py"]
 SHORT_SIMULATION = Stage("simulation", ["env", f"SUNDOG_SIM_PYTHON={PYTHON}", "test/simulation/run", "--short"])
 #: These options of pytest select no tests and need no terminal, so they leave the tier as it is.
 TIER_OPTIONS = re.compile(
@@ -59,11 +59,7 @@ def run_checks(run: Run, *others: Stage) -> None:
         Stage("lint", [PYTHON, "-m", "ruff", "check", "lib", "test"]),
         Stage("format", [PYTHON, "-m", "ruff", "format", "--check", *FORMATTED]),
     )
-    if sys.version_info >= (3, 11):
-        run.execute(Stage("types", [PYTHON, "-m", "mypy"]), *others)
-    else:
-        print("test/run: left out the type checker, which needs Python 3.11")
-        run.execute(*others)
+    run.execute(Stage("types", [PYTHON, "-m", "mypy"]), *others)
 
 
 def build_unit_stage(markers: str, options: Sequence[str]) -> Stage:
@@ -92,6 +88,10 @@ def run_default(run: Run, options: Sequence[str] = ()) -> None:
     run_checks(run, SHORT_SIMULATION)
     run.execute(build_unit_stage("not full and not slow", options))
     run_smoke_labs(run, "smoke and not slow", options)
+
+
+def run_unit(run: Run, options: Sequence[str] = ()) -> None:
+    run.execute(replace(build_unit_stage("not full and not slow", options), may_be_empty=False))
 
 
 def run_slow(run: Run, options: Sequence[str] = ()) -> None:
@@ -152,12 +152,10 @@ def narrow_stages(stages: list[Stage], part: Part) -> list[Stage]:
 
 
 def build_full_pytest_stages(options: Sequence[str]) -> list[Stage]:
-    # PyPy cannot load test/conftest.py, which needs Hypothesis, so it does not know all options either.
-    pypy = ["test/pypy", "-m", "pytest", "-q", "-p", "no:cacheprovider", "--confcutdir", "test/simulation"]
     return [
         build_unit_stage("not full", options),
-        Stage("scenarios", [*pypy, "--timeout", "3000"], is_pytest=True, paths=FOR_PYPY),
-        replace(build_pytest_stage("models", "", ["test/simulation", "test/model"], 1, options), ignored=FOR_PYPY),
+        build_pytest_stage("scenarios", "", SCENARIOS, 1, ["--timeout", "3000", *options]),
+        replace(build_pytest_stage("models", "", ["test/simulation", "test/model"], 1, options), ignored=SCENARIOS),
         build_pytest_stage("servers", "full", ["test/unit"], CORES + 1, options),
         # A lab waits most of the time. With one worker more than this, checks time out beside the claims.
         build_pytest_stage("labs", "", ["test/lab", "test/conformance"], CORES + 1, options),
@@ -184,9 +182,6 @@ def run_new_seeds(run: Run, part: Part = WHOLE) -> None:
     """Search for faults with seeds that have never run, and keep the output of each stage that finds one."""
     findings = run.reports / "findings.txt"
     findings.unlink(missing_ok=True)
-    # PyPy makes the simulator faster, but only root can install it.
-    if not find_lab_obstacle() and not run.execute(Stage("packages", ["bin/bootstrap", "simulation"])):
-        return
     stages = [replace(stage, is_logged=True) for stage in build_seeded_stages(part, secrets.choice(NEW_SEEDS))]
     if run.execute(*stages) or run.interrupted_by:
         return

@@ -1,4 +1,4 @@
-"""Compiles the core and the simulator with mypyc, which is faster than PyPy for runs of thousands of hours.
+"""Compiles the core and the simulator with mypyc, which speeds up runs of thousands of hours.
 
 usage: python test/simulation/compiled.py FOLDER
 

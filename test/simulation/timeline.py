@@ -8,7 +8,7 @@ class Timeline:
 
     def __init__(self) -> None:
         self.now = 0.0
-        # Sorted with the latest first. Under PyPy this takes a third of the time of a heap.
+        # Sorted with the latest first.
         self._due: list[float] = []
         self._calls: list[tuple[Callable[..., None], tuple[Any, ...]]] = []
 

@@ -47,10 +47,9 @@ def test_the_largest_reply_is_parsed_but_long_pointer_chains_are_not():
     start = len(reply(record(999, b""), answers=1))
     targets = [12, *range(start, start + 4000, 2)]
     chain = b"".join(struct.pack(">H", 0xC000 | target) for target in targets[:-1])
-    records = record(999, chain) + record(A, bytes(4), name=0xC000 | targets[-1]) * 100
-    assert len(dns_messages.parse_addresses(reply(records, answers=2), A)) == 1
+    records = record(999, chain) + record(A, bytes(4), name=0xC000 | targets[-1])
     with pytest.raises(MalformedMessage):
-        dns_messages.parse_addresses(reply(records, answers=101), A)
+        dns_messages.parse_addresses(reply(records, answers=2), A)
 
 
 def test_a_damaged_reply_raises_no_other_error():

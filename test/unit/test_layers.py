@@ -108,9 +108,9 @@ def sources(top: Path) -> list[Path]:
 
 @lru_cache(maxsize=None)
 def read_source(path: Path) -> Source:
-    """Parse a file. Raise SyntaxError if Python 3.9 cannot parse it."""
+    """Parse a file. Raise SyntaxError if Python 3.13 cannot parse it."""
     text = path.read_text(encoding="utf-8")
-    tree = ast.parse(text, str(path), feature_version=(3, 9))
+    tree = ast.parse(text, str(path), feature_version=(3, 13))
     if path.parent == SUNDOG / "_interfaces":  # their annotations name the classes that the types receive
         tree.body = [node for node in tree.body if not ast.unparse(node).startswith("if TYPE_CHECKING:")]
     nodes = list(ast.walk(tree))

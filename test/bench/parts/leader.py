@@ -1,8 +1,10 @@
 """The cost of a leader's failure in the simulator: the time until the next leader, and the owners that are reset."""
 
 import json
+import os
 import statistics
 import subprocess
+import sys
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 
@@ -22,7 +24,10 @@ print(json.dumps(simulate_deaths({}, {})))
 
 def simulate(count: int, latency_s: float) -> list[LeaderDeath]:
     """The times are virtual, so the faster interpreter gives the same figures."""
-    output = subprocess.check_output([TOP / "test/pypy", "-c", SIMULATE.format(count, latency_s)])
+    output = subprocess.check_output(
+        [sys.executable, "-c", SIMULATE.format(count, latency_s)],
+        env={**os.environ, "PYTHONPATH": f"{TOP}/lib:{TOP}/test"},
+    )
     return [LeaderDeath(*fields) for fields in json.loads(output)]
 
 

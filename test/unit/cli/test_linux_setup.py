@@ -1,8 +1,8 @@
 """`sundog init --single`, `--as-witness` and `check` where Linux differs. test/lab/linux/test_install.py runs them."""
 
-import ipaddress
 import json
 import os
+import subprocess
 import sys
 import time
 from pathlib import Path
@@ -222,15 +222,11 @@ def test_a_witness_listens_on_an_address_of_its_host(monkeypatch, own, given, re
 
 @pytest.mark.full
 def test_netifaces_and_ip_list_the_same_addresses():
-    import netifaces
-
-    listed = addresses.read_with_netifaces(netifaces)
-    assert any(ipaddress.ip_address(entry.address).is_loopback for entry in listed)
-
-    def on_loopback(entries):  # other interfaces come and go with the labs of other tests
-        return sorted(entry for entry in entries if entry.interface == "lo")
-
-    assert on_loopback(listed) == on_loopback(addresses.read_with_ip(run_command))
+    # Other interfaces come and go with the labs of other tests.
+    (loopback,) = json.loads(subprocess.check_output(["ip", "-json", "address", "show", "lo"]))
+    expected = {("lo", entry["local"], entry["prefixlen"]) for entry in loopback["addr_info"]}
+    listed = addresses.LinuxAddresses().list_addresses(run_command)
+    assert expected and {tuple(entry) for entry in listed if entry.interface == "lo"} == expected
 
 
 def test_a_backup_opens_no_file_on_a_file_server(monkeypatch, tmp_path):

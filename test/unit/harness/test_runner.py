@@ -255,6 +255,8 @@ def test_other_arguments_run_pytest_alone(plan_stages, line):
 def test_ci_runs_every_test_that_is_not_only_in_the_full_tier_once(plan_stages):
     tier_options = re.findall(r'(?m)^bash "\$run"(.*) \|\| ', (TOP / ".ci/run").read_text())
     expressions = {"unit": [], "labs": []}
+    tier_options.remove(" --python 3.13 --unit")
+    assert {name: stage.argv[-1] for name, stage in plan_stages("--unit").items()} == {"unit": "not full and not slow"}
     for options in tier_options:
         stages = plan_stages(options)
         for name, found in expressions.items():

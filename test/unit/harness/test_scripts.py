@@ -75,9 +75,10 @@ def test_a_wrong_argument_installs_nothing(run, command):
         ("--python --quick", "needs an interpreter"),
         ("--quick --python=absent/python", "'absent/python' is no program"),
         ("--python ./lib", "'./lib' is no program"),
-        ("--python /bin/true", "'/bin/true' is not Python 3.9"),
-        ("--full --python python3", "--full runs on the system's Python"),
-        ("--python python3 --openzfs", "--openzfs runs on the system's Python"),
+        ("--python /bin/true", "'/bin/true' is not Python 3.13"),
+        ("--python 3.12", "'3.12' is not Python 3.13"),
+        ("--full --python python3", "--full runs on the Python of .venv"),
+        ("--python python3 --openzfs", "--openzfs runs on the Python of .venv"),
     ],
 )
 def test_a_wrong_use_of_another_python_installs_nothing(run, arguments, problem):

@@ -58,18 +58,32 @@ def test_only_byte_code_that_belongs_to_no_package_is_removed(library: Path) -> 
 
 
 @pytest.mark.parametrize(
-    ("installed", "compiled", "chosen"),
-    [((9, 13), (), 13), ((9, 13), (9,), 9), ((9, 13), (9, 13), 13), ((10, 14), (13,), 14), ((9, 11, 14), (9, 11), 11)],
+    ("installed", "with_cryptography", "compiled", "best", "chosen"),
+    [
+        ((11, 13, 15), (), (), 15, 15),
+        ((11, 13), (11,), (11,), 13, 13),
+        ((13, 15), (), (13,), 15, 13),
+        ((13, 15), (), (13, 15), 15, 15),
+        ((13, 15), (13,), (), 13, 13),
+        ((13, 15), (13,), (13, 15), 13, 13),
+        ((13, 15), (13,), (15,), 13, 15),
+        ((13, 14, 15), (13, 14), (), 14, 14),
+        ((13,), (14,), (14,), 13, 13),
+    ],
 )
-def test_the_newest_python_with_byte_code_is_chosen(tmp_path: Path, installed, compiled, chosen: int) -> None:
+def test_the_best_python_with_byte_code_is_chosen(tmp_path: Path, installed, with_cryptography, compiled, best, chosen):
+    for name in ("bin", "lib/sundog/lib/sundog/__pycache__"):
+        (tmp_path / name).mkdir(parents=True)
     for minor in installed:
-        (tmp_path / f"python3.{minor}").write_text(f"#!/bin/sh\necho {minor}\n")
-        (tmp_path / f"python3.{minor}").chmod(0o755)
-    (tmp_path / "lib/sundog/__pycache__").mkdir(parents=True)
+        (tmp_path / f"bin/python3.{minor}").write_text(f"#!/bin/sh\necho {minor}\n")
+        (tmp_path / f"bin/python3.{minor}").chmod(0o755)
+    for minor in with_cryptography:
+        (tmp_path / f"lib/python3.{minor}/vendor-packages/cryptography").mkdir(parents=True)
     for minor in compiled:
-        (tmp_path / f"lib/sundog/__pycache__/launch.cpython-3{minor}.pyc").touch()
-    text = (TOP / "pkg/python").read_text().replace("/usr/bin", str(tmp_path)).replace("/usr/lib/sundog", str(tmp_path))
-    assert subprocess.check_output(["/bin/sh", "-c", text], text=True) == f"{chosen}\n"
+        (tmp_path / f"lib/sundog/lib/sundog/__pycache__/launch.cpython-3{minor}.pyc").touch()
+    command = ["/bin/sh", "-c", (TOP / "pkg/python").read_text().replace("/usr/", f"{tmp_path}/"), "python"]
+    assert subprocess.check_output(command, text=True) == f"{chosen}\n"
+    assert subprocess.check_output([*command, "--best"], text=True) == f"{tmp_path}/bin/python3.{best}\n"
 
 
 @pytest.mark.parametrize(
@@ -88,7 +102,7 @@ def test_the_byte_code_of_a_former_python_is_removed(tmp_path: Path, seen: str, 
         "lib/sundog/__pycache__/launch.cpython-38.pyc": "",
         "bytecode": "cpython-37",
         "release": "newer",
-        "python": "#!/bin/sh",
+        "python": f"#!/bin/sh\necho {tmp_path}/python3.{sys.version_info.minor}",
         f"python3.{sys.version_info.minor}": f'#!/bin/sh\n{fault}\nexec {sys.executable} "$@"',
         **({"sundog.release": seen} if seen else {}),
     }

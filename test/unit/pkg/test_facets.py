@@ -124,16 +124,19 @@ def test_the_table_names_only_files_of_the_package_and_places_every_library(monk
     carried = (action for wheel in wheels.fetch() for action, _ in layout.from_wheel(wheel) if action.kind == "file")
     libraries = {layout.dotted_name(action).partition(".")[0] for action in carried}
     assert libraries == {
+        "charset_normalizer",
         "click",
         "dns",
         "idna",
         "kazoo",
         "serial",
+        "w3lib",
+        "wcwidth",
         "yaml",
         *(entry for entry in listed if "." not in entry),
     }
-    compiled = layout.dotted_name(layout.file_action(f"{layout.LIBRARY}/__pycache__/six.cpython-39.pyc"))
-    assert _facets.find_facets(compiled) == ["sundog.driver.postgresql"]
+    compiled = layout.dotted_name(layout.file_action(f"{layout.LIBRARY}/__pycache__/typing_extensions.cpython-313.pyc"))
+    assert _facets.find_facets(compiled) == ["sundog.console"]
 
 
 def test_no_platform_turns_off_a_facet_by_its_own_settings() -> None:

@@ -28,11 +28,11 @@ def test_script_finds_a_supported_python_or_names_its_package(script: str, tmp_p
     for name in (script, "pkg/interpreter.py"):
         (tmp_path / name).write_bytes((TOP / name).read_bytes())
     refused = run()
-    assert refused.returncode == 1 and "pkg install runtime/python-39" in refused.stderr
-    for name, body in (("python3.9", 'echo "3.9 $*"'), ("python3.13", "exit 127")):
+    assert refused.returncode == 1 and "pkg install runtime/python-313" in refused.stderr
+    for name, body in (("python3.13", 'echo "3.13 $*"'), ("python3.15", "exit 127")):
         (tmp_path / name).write_text(f"#!/bin/sh\n{body}\n")
         (tmp_path / name).chmod(0o755)
-    assert run().stdout == f"3.9 {tmp_path / script}\n"
+    assert run().stdout == f"3.13 {tmp_path / script}\n"
 
 
 @pytest.mark.parametrize("script", ["pkg/build", "pkg/wheels.py", "pkg/interpreter.py"])

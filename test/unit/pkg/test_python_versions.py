@@ -5,7 +5,6 @@ import runpy
 from pathlib import Path
 
 import pytest
-import yaml
 
 TOP = Path(__file__).parents[3]
 VERSIONS = runpy.run_path(str(TOP / "pkg/interpreter.py"))["PYTHON_VERSIONS"]
@@ -15,9 +14,8 @@ def read(name: str) -> str:
     return (TOP / name).read_text(encoding="utf-8")
 
 
-@pytest.mark.parametrize("script", ["pkg/python", "pkg/bin/sundog-upgrade", "test/real-host"])
-def test_script_tries_each_version_and_the_newest_first(script: str) -> None:
-    (minors,) = re.findall(r"for minor in ([\d ]+);", read(script))
+def test_the_launcher_tries_each_version_and_the_newest_first() -> None:
+    (minors,) = re.findall(r"for minor in ([\d ]+);", read("pkg/python"))
     assert [f"3.{minor}" for minor in minors.split()] == list(reversed(VERSIONS))
 
 
@@ -37,6 +35,6 @@ def test_text_names_the_range(name: str) -> None:
     assert set(ranges) == {(VERSIONS[0], VERSIONS[-1])}
 
 
-def test_the_workflow_tests_the_oldest_and_the_newest() -> None:
-    tested = yaml.safe_load(read(".github/workflows/test.yml"))["jobs"]["python"]["strategy"]["matrix"]["python"]
-    assert {VERSIONS[0], VERSIONS[-1]} <= set(tested) <= set(VERSIONS)
+def test_ci_tests_the_oldest_and_the_newest() -> None:
+    assert read(".python-version").strip() == VERSIONS[-1]
+    assert f"--python {VERSIONS[0]} " in read(".ci/run")

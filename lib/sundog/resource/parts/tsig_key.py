@@ -24,7 +24,7 @@ def read_key(path: str) -> Optional[dns.tsig.Key]:
     try:
         name, algorithm, secret = _read_fields(path)
         full_name = dns.tsig.HMAC_MD5 if algorithm.lower() == "hmac-md5" else algorithm
-        key = dns.tsig.Key(name, secret, full_name)  # type: ignore[no-untyped-call]
+        key = dns.tsig.Key(name, secret, full_name)
         dns.tsig.get_context(key)  # type: ignore[no-untyped-call]
     except (OSError, ValueError, LookupError, NotImplementedError, dns.exception.DNSException):
         return None
