@@ -2,10 +2,10 @@
 
 import re
 from codecs import BOM_UTF8
+from collections.abc import Mapping
 from difflib import get_close_matches
 from io import BytesIO
 from pathlib import Path
-from typing import Mapping, Optional
 
 from babel.messages import Catalog, Message
 from babel.messages.pofile import read_po, write_po
@@ -15,7 +15,7 @@ NEVER_STORED = ("fields", "help", "page")
 _PLACEHOLDER = r"\{[A-Za-z_]\w*(?:[!:][^{} ]+)?\}"
 
 #: The context and the ID, which is a pair for a message with a plural.
-Key = tuple[Optional[str], object]
+Key = tuple[str | None, object]
 
 
 def read_catalogue(path: Path) -> Catalog:

@@ -3,8 +3,9 @@
 import json
 import sys
 from collections import Counter
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Any, Iterator
+from typing import Any
 from xml.sax.saxutils import escape, quoteattr
 
 TOP = Path(__file__).resolve().parents[1]

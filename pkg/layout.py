@@ -8,8 +8,9 @@ import re
 import runpy
 import subprocess
 import zipfile
+from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
-from typing import Any, Iterable, Iterator, NamedTuple, Sequence
+from typing import Any, NamedTuple
 
 import manpages
 from pkgfmt import Action, parse

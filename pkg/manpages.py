@@ -5,8 +5,9 @@ code and links. It uses only the standard library, because it runs on the build 
 """
 
 import re
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Iterator, NamedTuple
+from typing import NamedTuple
 
 REFERENCE = Path(__file__).resolve().parents[1] / "docs/reference"
 _INTRODUCTION = """\

@@ -7,8 +7,9 @@ language, because its own miss a call inside an f-string, and a JavaScript call 
 import ast
 import inspect
 import re
+from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
-from typing import IO, Any, Callable, Iterable, Iterator
+from typing import IO, Any
 
 import click
 from babel.messages import Catalog

@@ -2,7 +2,8 @@
 
 import re
 import shlex
-from typing import Iterable, Iterator, NamedTuple
+from collections.abc import Iterable, Iterator
+from typing import NamedTuple
 
 ORDER = {"set": 1, "user": 3, "license": 4, "depend": 5}
 #: The key attribute of each kind of action, which is written first.

@@ -7,8 +7,9 @@ import shutil
 import subprocess
 import sys
 import tempfile
+from collections.abc import Sequence
 from pathlib import Path
-from typing import NamedTuple, Optional, Sequence
+from typing import NamedTuple
 from urllib.parse import unquote
 
 import signing
@@ -23,8 +24,8 @@ OPERATIONS = "pkg-server static\nversions 0\npublisher 0\ncatalog 1\nmanifest 0\
 class Options(NamedTuple):
     """The options of pkg/build. `earlier` has the archives of earlier releases."""
 
-    signer: Optional[signing.Signer]
-    tag: Optional[str]
+    signer: signing.Signer | None
+    tag: str | None
     earlier: Sequence[Path]
 
 
@@ -74,7 +75,7 @@ def check_release(options: Options, version: str) -> None:
         sys.exit(f"pkg/build: {options.tag} is already released; raise the version in lib/sundog/version.py")
 
 
-def publish(manifests: Sequence[Path], proto: Path, archive: Path, signer: Optional[signing.Signer]) -> None:
+def publish(manifests: Sequence[Path], proto: Path, archive: Path, signer: signing.Signer | None) -> None:
     """Add the packages to the repository beside `archive`, and write them to `archive`.
 
     The work is done on a copy, so a failure leaves no unsigned or partly signed packages.

@@ -1,6 +1,8 @@
 """Writes docs/reference/replies.md from the types in lib/sundog/control/replies."""
 
-from typing import Any, Iterator, Literal, Union, get_args, get_origin
+from collections.abc import Iterator
+from types import UnionType
+from typing import Any, Literal, Union, get_args, get_origin
 
 from sundog.control.replies.schema import JSON_TYPES, find_records, is_record, list_fields
 from sundog.control.replies.table import TOP_LEVEL_TYPES
@@ -76,7 +78,7 @@ def render_type(annotation: Any, page: str = "") -> str:
         return f"[{annotation.__name__}]({page}#{annotation.__name__.lower()})"
     if origin is Literal:
         return JSON_TYPES[type(arguments[0])]
-    if origin is Union:
+    if origin in (Union, UnionType):
         return " or ".join(map(render_type, arguments))
     if origin is dict:
         return "object" if arguments[1] is Any else f"map of {render_type(arguments[1])}"

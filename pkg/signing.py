@@ -7,8 +7,9 @@ refuse the package.
 import re
 import subprocess
 import sys
+from collections.abc import Sequence
 from pathlib import Path
-from typing import NamedTuple, Sequence
+from typing import NamedTuple
 
 #: pkg refuses any other key usage, and any other critical extension (pkg5, client/publisher.py).
 _SUPPORTED = {"Digital Signature", "Certificate Sign", "CRL Sign", "X509v3 Key Usage", "X509v3 Basic Constraints"}

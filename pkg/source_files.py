@@ -2,9 +2,9 @@
 
 import shutil
 import subprocess
+from collections.abc import Iterator
 from fnmatch import fnmatch
 from pathlib import Path
-from typing import Iterator
 
 
 def list_files(top: Path) -> list[Path]:

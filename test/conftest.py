@@ -6,8 +6,9 @@ import os
 import random
 import signal
 import sys
+from collections.abc import Generator
 from pathlib import Path
-from typing import Any, Generator
+from typing import Any
 
 import pytest
 
@@ -73,7 +74,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 @pytest.hookimpl(hookwrapper=True)
-def pytest_make_collect_report(collector: pytest.Collector) -> Generator[None, Any, None]:
+def pytest_make_collect_report(collector: pytest.Collector) -> Generator[None, Any]:
     """Let only one worker at a time collect a file. The first compiles it and its imports; the others reuse that."""
     if not isinstance(collector, pytest.Module) or not hasattr(collector.config, "workerinput"):
         yield

@@ -7,8 +7,8 @@ test/unit/test_incident_imports.py finds those that are missing. Names that begi
 """
 
 import contextlib
+from collections.abc import Iterable, Mapping
 from importlib import import_module
-from typing import Iterable, Mapping
 
 from sundog.errors import SundogError
 

@@ -3,8 +3,10 @@
 SMF methods import this module at every start, so it imports little.
 """
 
-from functools import lru_cache
-from typing import AbstractSet, Any, Callable, Iterable, Mapping, Optional
+from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Set as AbstractSet
+from functools import cache
+from typing import Any
 
 
 class PluginType:
@@ -22,7 +24,7 @@ class PluginType:
     #: optional. Every type defines it.
     Params: Any = None
     #: The keys as a mapping to `Key` (config/schema_shapes.py), if annotations cannot describe them.
-    KEYS: Optional[Mapping[str, Any]] = None
+    KEYS: Mapping[str, Any] | None = None
     #: A description in a few words.
     TITLE: str = ""
     #: A sample entry for cluster.yaml.
@@ -33,9 +35,9 @@ class PluginType:
     # Formats (docs/developer/formats.md)
 
     #: The format that introduced the type.
-    SINCE: Optional[int] = None
+    SINCE: int | None = None
     #: The format that introduced each later key.
-    KEYS_SINCE: Optional[Mapping[str, int]] = None
+    KEYS_SINCE: Mapping[str, int] | None = None
     #: In a type without SINCE and KEYS_SINCE, the settings that need format 3, each as "KEY" or "KEY: VALUE".
     FORMAT_3_KEYS: tuple[str, ...] = ()
     #: The same for format 4.
@@ -58,7 +60,7 @@ class PluginType:
         vars(self).update(read_definitions(module, self.list_names()))
 
     @classmethod
-    @lru_cache(maxsize=None)
+    @cache
     def list_names(cls) -> frozenset[str]:
         """Return the names of all operations and traits."""
         machinery = {"defines", "list_names"}

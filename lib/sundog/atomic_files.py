@@ -6,7 +6,7 @@ import os
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from typing import Iterator
+    from collections.abc import Iterator
 
 TEMP_SUFFIX = ".new"
 #: Leaves room for the rest of a temporary name within NAME_MAX, even with four bytes for each character.

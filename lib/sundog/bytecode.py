@@ -15,8 +15,8 @@ import marshal
 import os
 import sys
 import warnings
+from collections.abc import Collection
 from pathlib import Path
-from typing import Collection
 
 INSTALLED = Path("/usr/lib/sundog/lib")
 #: Compiled last: /usr/lib/sundog/python prefers a Python that has byte code for this file.

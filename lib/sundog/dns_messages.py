@@ -4,7 +4,7 @@ The callers send and receive the bytes themselves. Import this module inside a c
 """
 
 import ipaddress
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 import dns.exception
 import dns.flags
@@ -30,7 +30,7 @@ class Header(NamedTuple):
     is_truncated: bool
 
 
-def build_query(name: str, record_type: int, *, recursive: bool, key: Optional[dns.tsig.Key] = None) -> bytes:
+def build_query(name: str, record_type: int, *, recursive: bool, key: dns.tsig.Key | None = None) -> bytes:
     """Build a query with a random ID and without EDNS, signed if there is a key. Raises MalformedMessage."""
     try:
         absolute = dns.name.from_text(name.rstrip(".").encode())

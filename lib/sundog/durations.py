@@ -6,7 +6,7 @@ from sundog.messages import msg
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from typing import Callable
+    from collections.abc import Callable
 
 
 def format_duration(seconds: float, *, smallest_count: int = 2, rounding: Callable[[float], object] = int) -> str:

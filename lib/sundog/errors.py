@@ -6,7 +6,8 @@ from sundog.messages import join, msg
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from typing import Any, Mapping
+    from collections.abc import Mapping
+    from typing import Any
 
 #: The lowest layers do not know the platform, so their remedies name the commands of both.
 CHECK_MEMORY = msg("check memory use with 'prstat -s rss' and 'swap -s', or on Linux with 'free -m'")

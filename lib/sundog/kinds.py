@@ -12,8 +12,9 @@ SMF methods import this module at every start, so rarely needed modules are impo
 
 import os
 import sys
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from enum import Enum
-from typing import Any, Callable, Iterable, Iterator, Mapping, NamedTuple, Optional, TypeVar, get_args
+from typing import Any, NamedTuple, TypeVar, get_args
 
 from sundog import _refused_names
 from sundog._plugin_type import PluginType, read_definitions
@@ -101,7 +102,7 @@ class State(NamedTuple):
     cure: str = RESTART
     warning: str = ""
     code: str = ""
-    unavailable: Optional[Unavailability] = None
+    unavailable: Unavailability | None = None
     failed_services: tuple[str, ...] = ()  # the FMRIs of the services that explain a monitor's failure
 
     def as_unavailable(self, code: UnavailableCode, detail: str) -> "State":
@@ -205,7 +206,7 @@ class ByType(Mapping[str, Part]):
         return self._made[name]
 
 
-def usable(types: Mapping[str, Part]) -> dict[str, Part]:
+def usable[Part](types: Mapping[str, Part]) -> dict[str, Part]:
     """Return all types but the defective ones, whose defects are reported when a configuration uses them."""
     result = {}
     for name in types:

@@ -14,7 +14,8 @@ from sundog.messages import CUT_FROM, Message, join, msg_in, msg_plural
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from typing import Any, Mapping
+    from collections.abc import Mapping
+    from typing import Any
 
 KEY = "message_ids"
 #: In levels of JSON. A deeper part travels as plain text, because readers of the journal refuse 32 levels.

@@ -7,7 +7,8 @@ Other languages show that sentence, with an ellipsis for each value that was cut
 from __future__ import annotations
 
 import re
-from typing import Any, Iterator, NamedTuple
+from collections.abc import Iterator
+from typing import Any, NamedTuple
 
 from sundog.messages import CUT_FROM, Message, join, msg_in
 

@@ -14,7 +14,8 @@ import sys
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from typing import Any, Callable, Iterable, Mapping
+    from collections.abc import Callable, Iterable, Mapping
+    from typing import Any
 
 #: The ID of the operating system's text for an error. Its context is the name of the errno, such as ENOENT.
 STRERROR = "{strerror}"

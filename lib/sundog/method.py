@@ -30,7 +30,8 @@ from sundog.system.log import log, sanitize
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from typing import Any, Sequence
+    from collections.abc import Sequence
+    from typing import Any
 
     from sundog._interfaces.resource_type import ResourceType
     from sundog.kinds import Permit

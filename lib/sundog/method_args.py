@@ -12,9 +12,9 @@ from sundog.messages import msg
 
 TYPE_CHECKING = False  # a group's method needs `parse_args` alone, and starts sooner without typing
 if TYPE_CHECKING:
-    from typing import Any, Mapping, Sequence, TypeVar
+    from collections.abc import Mapping, Sequence
+    from typing import Any
 
-    P = TypeVar("P")
 
 EXPANDED_BY_SHELL = "%$*?[]{}~#!"
 REAPPLY_REMEDY = msg("run 'sundog apply' again")
@@ -75,7 +75,7 @@ def parse_args(args: Sequence[str]) -> dict[str, str]:
     return values
 
 
-def build_params(params_class: type[P], raw_params: Mapping[str, str]) -> P:
+def build_params[P](params_class: type[P], raw_params: Mapping[str, str]) -> P:
     """Build a type's `Params` from strings that the configuration has already validated. Raises ConfigProblem."""
     if params_class not in _type_hints:
         from typing import get_type_hints

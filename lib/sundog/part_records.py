@@ -1,7 +1,8 @@
 """Tells whether a journal entry or a cause is about some resources and monitors of a group, and no others."""
 
+from collections.abc import Mapping
 from datetime import datetime
-from typing import Any, Mapping, Optional
+from typing import Any
 
 _PART_FIELDS = ("resource", "monitor", "application")
 _ENTRY_KEYS = ("time", "code", "severity", "group", "node", "text", "at", "seq", "host", "remedy")
@@ -33,7 +34,7 @@ def predates_parts(entry: Mapping[str, Any], part_times: Mapping[str, Mapping[st
     return times is not None and not is_only_about(entry.get("fields") or {}, list_parts_at(entry["time"], times))
 
 
-def view_entry(entry: Mapping[str, Any], parts: Mapping[str, frozenset[str]]) -> Optional[dict[str, Any]]:
+def view_entry(entry: Mapping[str, Any], parts: Mapping[str, frozenset[str]]) -> dict[str, Any] | None:
     """Return the entry, or None if it is about one of these groups, but not about its `parts` alone."""
     if entry.get("group") not in parts:
         return dict(entry)

@@ -14,7 +14,8 @@ import contextlib
 import hashlib
 import json
 import os
-from typing import Any, Callable, Iterable, Mapping, Optional, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import Any
 
 from sundog.config.model import Cluster
 from sundog.config.sections import heartbeat_links
@@ -75,7 +76,7 @@ class IdleConnections:
     """The authenticated connections to one node that carry no request at present."""
 
     def __init__(self) -> None:
-        self._by_timer: "dict[asyncio.Future[None], Opened]" = {}
+        self._by_timer: dict[asyncio.Future[None], Opened] = {}
 
     def keep(self, connection: Opened) -> None:
         if len(self._by_timer) >= _MAX_IDLE:
@@ -90,7 +91,7 @@ class IdleConnections:
         if timer in self._by_timer:
             self._by_timer.pop(timer)[1].close()
 
-    async def take(self) -> Optional[Opened]:
+    async def take(self) -> Opened | None:
         """Return a connection on which the node has just greeted again, or None. Earlier versions have closed it."""
         if not self._by_timer:
             return None
@@ -117,7 +118,7 @@ class PeerClient:
         cluster: Callable[[], Cluster],
         name: str,
         key: bytes,
-        members: Optional[Callable[[], Iterable[str]]],
+        members: Callable[[], Iterable[str]] | None,
         *,
         message_ids: bool,
         is_down: Callable[[str], bool],
@@ -134,7 +135,7 @@ class PeerClient:
         self._message_ids = message_ids
         self._idle: dict[tuple[object, ...], IdleConnections] = {}  # by event loop and addresses of the node
         self.paths = _path_health.PathHealth()
-        self._tests: "dict[str, asyncio.Future[None]]" = {}  # by address; the event loop keeps only weak references
+        self._tests: dict[str, asyncio.Future[None]] = {}  # by address; the event loop keeps only weak references
 
     @classmethod
     def without_heartbeats(
@@ -171,7 +172,7 @@ class PeerClient:
         return answer
 
     async def ask_all(
-        self, request: Mapping[str, Any], nodes: Optional[Iterable[str]] = None, within_s: float = DEFAULT_TIMEOUT_S
+        self, request: Mapping[str, Any], nodes: Iterable[str] | None = None, within_s: float = DEFAULT_TIMEOUT_S
     ) -> dict[str, Answer]:
         """Send a request to several nodes, by default all others, and return each node's reply.
 
@@ -302,7 +303,7 @@ class PeerClient:
         finally:
             self.paths.end_tests(address)
 
-    async def _is_lossy(self, node: str, address: str, port: int) -> Optional[bool]:
+    async def _is_lossy(self, node: str, address: str, port: int) -> bool | None:
         try:
             await exchange(node, [(address, port)], self._key, _path_health.ECHO, _ECHO_TIMEOUT_S)
             return False
@@ -341,7 +342,7 @@ async def exchange(
     key: bytes,
     request: Mapping[str, Any],
     within_s: float,
-    idle: Optional[IdleConnections] = None,
+    idle: IdleConnections | None = None,
     connect_timeout_s: float = _CONNECT_TIMEOUT_S,
 ) -> Answer:
     """Send one request over a connection of `idle`, or else to the first of `addresses` that proves the key.
@@ -390,7 +391,7 @@ async def _connect_first(peer_name: str, addresses: list[tuple[str, int]], key: 
     chosen = None
     error: BaseException = Unreachable(msg("{node} has no address on a network of this host", node=peer_name))
     try:
-        running: "set[asyncio.Future[Opened]]" = set()
+        running: set[asyncio.Future[Opened]] = set()
         while waiting or running:
             if waiting:
                 tried.append(asyncio.ensure_future(_open(peer_name, *waiting.pop(0), key)))

@@ -13,7 +13,7 @@ from sundog import runtime
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from typing import AsyncIterator, Callable, Iterator
+    from collections.abc import AsyncIterator, Callable, Iterator
 
 
 def attempts(timeout_s: float, interval_s: float) -> Iterator[None]:

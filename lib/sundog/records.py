@@ -10,9 +10,10 @@ print as with the standard decorator. Compiling a method reads no file.
 """
 
 import dataclasses
+from collections.abc import Callable
 from functools import partial
 from reprlib import recursive_repr
-from typing import TYPE_CHECKING, Any, Callable
+from typing import TYPE_CHECKING, Any
 
 _MISSING = dataclasses.MISSING
 _OWN_METHODS = {"__init__", "__eq__", "__hash__", "__repr__", "__setattr__", "__delattr__", "__post_init__"}

@@ -14,13 +14,15 @@ import select
 import socket
 import threading
 import time
+from datetime import UTC
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
+    from collections.abc import Callable, Coroutine
     from concurrent.futures import Executor
     from datetime import datetime
     from queue import SimpleQueue
-    from typing import Any, Callable, Coroutine, TypeVar
+    from typing import Any, TypeVar
 
     Result = TypeVar("Result")
 
@@ -35,9 +37,9 @@ class Runtime:
         return time.time()
 
     def utc_now(self) -> datetime:
-        from datetime import datetime, timezone
+        from datetime import datetime
 
-        return datetime.fromtimestamp(self.time(), timezone.utc)
+        return datetime.fromtimestamp(self.time(), UTC)
 
     def monotonic(self) -> float:
         return time.monotonic()

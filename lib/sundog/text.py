@@ -10,7 +10,7 @@ from sundog.messages import Message, edit
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from typing import Iterable
+    from collections.abc import Iterable
 
 #: The default limit of `clean`, in characters.
 DEFAULT_LIMIT = 1000

@@ -4,8 +4,9 @@ Each resource of a group is one unit. The group itself is one more unit, which r
 resources. Only an implementation of platforms/service_manager.py knows what the host calls a unit.
 """
 
+from collections.abc import Mapping
 from enum import Enum
-from typing import Mapping, NamedTuple
+from typing import NamedTuple
 
 from sundog.messages import msg
 

@@ -9,8 +9,8 @@ import json
 import os
 import subprocess
 import sys
+from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import Callable, Optional, Sequence
 
 from sunlab.demo import SUMMARY, add_options
 from sunlab.disks.fault import FORM
@@ -278,7 +278,7 @@ def build_parser() -> argparse.ArgumentParser:
     return parser
 
 
-def main(argv: Optional[list[str]] = None) -> int:
+def main(argv: list[str] | None = None) -> int:
     options = build_parser().parse_args(argv)
     try:
         return int(options.does(options))

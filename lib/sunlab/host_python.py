@@ -51,7 +51,9 @@ def _link(image: Path, path: str, target: str) -> None:
 
 def _find_archive(cache: Path) -> Path:
     """Return the archive of this Python, which is built once for all labs."""
-    identity = hashlib.sha256(f"{_PREFIX} {sys.version} {PYTHON_HOME}".encode() + Path(__file__).read_bytes()).hexdigest()
+    identity = hashlib.sha256(
+        f"{_PREFIX} {sys.version} {PYTHON_HOME}".encode() + Path(__file__).read_bytes()
+    ).hexdigest()
     archive = cache / f"{NAME}-{identity[:12]}.tar"
     if not archive.exists():
         cache.mkdir(parents=True, exist_ok=True)

@@ -19,9 +19,9 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from types import ModuleType
-from typing import Callable, Iterator, Optional, Sequence
 
 from sunlab import host_python
 from sunlab.holdlwps import add_fork_model
@@ -163,8 +163,8 @@ def hide_lower_layer(path: Path) -> None:
         os.mknod(path, stat.S_IFCHR, os.makedev(0, 0))
 
 
-@functools.lru_cache(maxsize=None)
-def _archive(install: Optional[Callable[[Path], None]]) -> bytes:
+@functools.cache
+def _archive(install: Callable[[Path], None] | None) -> bytes:
     """Return the image as a tar archive. It is built once per process, because unpacking takes a tenth of the time."""
     with tempfile.TemporaryDirectory() as directory:
         os.chmod(directory, 0o755)
@@ -271,7 +271,7 @@ def write_script(path: Path, text: str) -> None:
     path.chmod(0o755)
 
 
-@functools.lru_cache(maxsize=None)
+@functools.cache
 def compile_source(directory: Path) -> None:
     """Compile the source once for all labs, if possible.
 

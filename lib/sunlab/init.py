@@ -11,8 +11,8 @@ import subprocess
 import termios
 import time
 import tty
+from collections.abc import Callable, Mapping
 from pathlib import Path
-from typing import Callable, Mapping
 
 from sunlab import _boot_environments, linux
 from sunlab.fault import _crash_dumps

@@ -10,9 +10,10 @@ import signal
 import subprocess
 import threading
 import time
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from types import TracebackType
-from typing import Any, Mapping, Optional, Sequence, Union
+from typing import Any
 
 import yaml
 
@@ -66,7 +67,7 @@ class Lab:
         self.spec = Spec.load(self.places.spec.read_text(encoding="utf-8"))
 
     @classmethod
-    def up(cls, source: Union[str, Path, Mapping[str, Any]]) -> "Lab":
+    def up(cls, source: str | Path | Mapping[str, Any]) -> "Lab":
         """Build a lab from a lab file, or from the same data as a mapping, and power on its nodes.
 
         No lab with that name may exist. From now on, SIGTERM interrupts the caller as Ctrl-C does, so that the caller
@@ -109,7 +110,7 @@ class Lab:
         return self
 
     def __exit__(
-        self, kind: Optional[type[BaseException]], error: Optional[BaseException], trace: Optional[TracebackType]
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
         self.down()
 
@@ -140,9 +141,9 @@ class Lab:
         where: str,
         argv: Sequence[str],
         *,
-        input: Optional[str] = None,
+        input: str | None = None,
         check: bool = True,
-        timeout: Optional[float] = 60,
+        timeout: float | None = 60,
     ) -> "subprocess.CompletedProcess[str]":
         """Run a command to completion, and return its result with the output as text. `timeout` is in seconds.
 
@@ -282,9 +283,7 @@ class Lab:
         with contextlib.suppress(OSError):  # The node has no control group between two boots.
             cgroups.freeze(self.places.cgroup(node), paused)
 
-    def cut(
-        self, node: str, network_name: Optional[str] = None, peer: Optional[str] = None, one_way: bool = False
-    ) -> None:
+    def cut(self, node: str, network_name: str | None = None, peer: str | None = None, one_way: bool = False) -> None:
         """Drop the traffic of a node or router. See `network.cut` and `router.cut` for the arguments."""
         if node in self.spec.routers:
             networks = self.spec.routers[node].addresses
@@ -355,7 +354,7 @@ class Lab:
         """Plug a cable back in."""
         network.unplug(self.places, *self._port(node, interface), False)
 
-    def _port(self, node: str, interface: str) -> tuple[str, Optional[int]]:
+    def _port(self, node: str, interface: str) -> tuple[str, int | None]:
         if node not in self.spec.nodes:
             raise LabError(f"lab {self.spec.lab} has no node {node!r}")
         known = [f"net{number}" for number in range(len(self.spec.nodes[node].addresses))]

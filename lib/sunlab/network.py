@@ -5,8 +5,8 @@ its frames are dropped, as it would behind a failed switch.
 """
 
 import subprocess
+from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
-from typing import Iterable, Mapping, Optional, Sequence
 
 from sunlab.paths import LabPaths
 from sunlab.spec import Spec
@@ -135,7 +135,7 @@ def disconnect(places: LabPaths, name: str, interfaces: int) -> None:
         )
 
 
-def cut(spec: Spec, places: LabPaths, node: str, network: Optional[str], peer: Optional[str], one_way: bool) -> None:
+def cut(spec: Spec, places: LabPaths, node: str, network: str | None, peer: str | None, one_way: bool) -> None:
     """Drop every frame that `node` sends or receives.
 
     `network` limits the cut to one network, and `peer` to the traffic with one other node. With `one_way`, only the
@@ -166,7 +166,7 @@ def pause(spec: Spec, places: LabPaths, node: str, paused: bool) -> None:
     run(["ip", "netns", "exec", places.netns, "nft", "-f", "-"], "\n".join(lines) + "\n")
 
 
-def unplug(places: LabPaths, node: str, number: Optional[int], out: bool) -> None:
+def unplug(places: LabPaths, node: str, number: int | None, out: bool) -> None:
     """Unplug a cable of a node or BMC, or plug it back in. The state persists across boots.
 
     `number` is None for a serial line.

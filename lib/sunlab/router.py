@@ -9,7 +9,6 @@ import os
 import subprocess
 import sys
 from pathlib import Path
-from typing import Optional
 
 from sunlab import cgroups, linux, network
 from sunlab.paths import LabPaths
@@ -68,7 +67,7 @@ def _start_delay_lines(places: LabPaths, router: RouterSpec, devices: list[str])
         raise network.HostCommandFailed(f"router {router.name} did not start: {log_path.read_text().strip()}")
 
 
-def cut(places: LabPaths, router: RouterSpec, network_name: Optional[str], one_way: bool) -> None:
+def cut(places: LabPaths, router: RouterSpec, network_name: str | None, one_way: bool) -> None:
     """Drop the packets to and from one network, or all of them. With `one_way`, drop only those to the network.
 
     The router still answers ARP. A sender therefore gets no error, and must wait for its own timeout.

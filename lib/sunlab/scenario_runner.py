@@ -3,8 +3,8 @@
 import re
 import subprocess
 import time
+from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Callable, Optional
 from xml.etree import ElementTree
 
 from sunlab.lab import Lab, LabError
@@ -18,11 +18,11 @@ EXEC_TIMEOUT_S = 120.0
 class StepOutcome:
     step: Step
     seconds: float
-    error: Optional[str] = None  # why the step failed; None if it passed
+    error: str | None = None  # why the step failed; None if it passed
     skipped: bool = False
 
 
-def describe_mismatch(step: Step, status: int, out: str, err: str) -> Optional[str]:
+def describe_mismatch(step: Step, status: int, out: str, err: str) -> str | None:
     """Describe how a command's result differs from the step's expectation, or return None if it matches.
 
     A step with neither `status` nor `output` expects exit status 0.
@@ -36,7 +36,7 @@ def describe_mismatch(step: Step, status: int, out: str, err: str) -> Optional[s
     return None
 
 
-def run_command(lab: Lab, step: Step, within_s: float) -> Optional[str]:
+def run_command(lab: Lab, step: Step, within_s: float) -> str | None:
     try:
         result = lab.exec(step.params["on"], ["/bin/sh", "-c", step.params["run"]], check=False, timeout=within_s)
     except subprocess.TimeoutExpired:
@@ -46,7 +46,7 @@ def run_command(lab: Lab, step: Step, within_s: float) -> Optional[str]:
     return describe_mismatch(step, result.returncode, result.stdout, result.stderr)
 
 
-def run_until_match(lab: Lab, step: Step) -> Optional[str]:
+def run_until_match(lab: Lab, step: Step) -> str | None:
     """Repeat the command until its result matches or the timeout expires. A node that is off is retried too."""
     deadline = time.monotonic() + step.within_s
     while True:
@@ -58,7 +58,7 @@ def run_until_match(lab: Lab, step: Step) -> Optional[str]:
         time.sleep(0.1)
 
 
-def run_step(lab: Lab, step: Step) -> Optional[str]:
+def run_step(lab: Lab, step: Step) -> str | None:
     """Run one step. Return why it failed, or None. Raises LabError or HostCommandFailed."""
     params = step.params
     if step.kind == "exec":
@@ -80,7 +80,7 @@ def run_step(lab: Lab, step: Step) -> Optional[str]:
 
 def run_scenario(scenario: Scenario, *, keep: bool, tell: Callable[[StepOutcome], None]) -> list[StepOutcome]:
     """Run the steps until one fails, and skip the rest. Remove the lab afterwards unless `keep` is true."""
-    lab: Optional[Lab] = None
+    lab: Lab | None = None
     outcomes: list[StepOutcome] = []
     try:
         for step in scenario.steps:

@@ -7,9 +7,10 @@ machine.
 import ipaddress
 import json
 import re
+from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
-from typing import Any, Mapping, Optional
+from typing import Any
 
 import yaml
 
@@ -53,7 +54,7 @@ class NodeSpec:
     hostid: int
     disks: tuple[str, ...]
     platform: str = "illumos"
-    bmc: Optional[BmcSpec] = None
+    bmc: BmcSpec | None = None
     controllers: Mapping[str, str] = field(default_factory=dict)  # name in the lab file (c0) -> name on this node (c3)
     system: str = "solaris"  # one of SYSTEMS
     hypervisor: str = ""  # one of HYPERVISORS; empty for a physical host
@@ -182,7 +183,7 @@ class YamlReader:
         mark = node.start_mark
         self.problems.append(f"{self.name}:{mark.line + 1}:{mark.column + 1}: error: {text}")
 
-    def mapping(self, node: Any, allowed: Optional[tuple[str, ...]] = None) -> dict[str, Any]:
+    def mapping(self, node: Any, allowed: tuple[str, ...] | None = None) -> dict[str, Any]:
         if not isinstance(node, yaml.MappingNode):
             self.add_error(node, "expected `key: value` pairs here")
             return {}

@@ -1,6 +1,7 @@
 """Renders a lab's topology as text: networks and their hosts, and each node's power state, disks and zones."""
 
-from typing import Any, Mapping
+from collections.abc import Mapping
+from typing import Any
 
 from sunlab.spec import Spec
 

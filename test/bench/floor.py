@@ -24,8 +24,9 @@ import shlex
 import shutil
 import statistics
 import sys
+from collections.abc import Sequence
 from pathlib import Path
-from typing import Any, Sequence
+from typing import Any
 
 sys.path[:1] = [str(Path(__file__).resolve().parents[2] / folder) for folder in ("lib", "test")]
 

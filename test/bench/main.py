@@ -10,7 +10,7 @@ import pkgutil
 import sys
 import time
 import traceback
-from typing import Optional, Sequence
+from collections.abc import Sequence
 
 from bench import machine, tables
 from bench.catalogue import PARTS, Part
@@ -54,7 +54,7 @@ def run_part(name: str, options: argparse.Namespace) -> list[str]:
     return [f"{name}: {line}" for line in table.list_marked()]
 
 
-def parse_options(arguments: Optional[Sequence[str]]) -> argparse.Namespace:
+def parse_options(arguments: Sequence[str] | None) -> argparse.Namespace:
     rows = [f"  {name:<16}{part.minutes:>3} min  {part.summary}" for name, part in PARTS.items()]
     parser = argparse.ArgumentParser(
         prog="test/bench/run",
@@ -86,7 +86,7 @@ def parse_options(arguments: Optional[Sequence[str]]) -> argparse.Namespace:
     return options
 
 
-def main(arguments: Optional[Sequence[str]] = None) -> int:
+def main(arguments: Sequence[str] | None = None) -> int:
     options = parse_options(arguments)
     marked = []
     failed = []

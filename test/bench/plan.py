@@ -1,6 +1,7 @@
 """What a part is asked to measure, and the figures that it returns."""
 
-from typing import Mapping, NamedTuple, Optional, TypeVar
+from collections.abc import Mapping
+from typing import NamedTuple, TypeVar
 
 from bench.trees import Tree
 
@@ -12,7 +13,7 @@ class Plan(NamedTuple):
 
     trees: list[Tree]
     is_short: bool
-    turns: Optional[int] = None
+    turns: int | None = None
 
     def choose(self, full: Value, short: Value) -> Value:
         return short if self.is_short else full

@@ -2,8 +2,9 @@
 
 import re
 import statistics
+from collections.abc import Sequence
 from random import Random
-from typing import NamedTuple, Optional, Sequence
+from typing import NamedTuple
 
 from bench.plan import Figures
 
@@ -45,7 +46,7 @@ class Table(NamedTuple):
         """Intervals are for means, because the median jumps if the values fall into two clusters."""
         return statistics.fmean(values) if self.has_intervals else statistics.median(values)
 
-    def find_ratio(self, figure: str, contestant: str) -> Optional[float]:
+    def find_ratio(self, figure: str, contestant: str) -> float | None:
         theirs = self.figures.get(contestant, {}).get(figure)
         if not theirs or self.average(theirs) <= 0:
             return None

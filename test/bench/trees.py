@@ -8,9 +8,10 @@ import itertools
 import os
 import runpy
 import tempfile
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Callable, Iterator, NamedTuple
+from typing import NamedTuple
 from unittest import mock
 
 import yaml

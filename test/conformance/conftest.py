@@ -3,10 +3,11 @@
 import importlib
 import itertools
 import os
+from collections.abc import Callable, Generator, Iterator
 from contextlib import ExitStack, closing
 from pathlib import Path
 from types import ModuleType
-from typing import Any, Callable, Generator, Iterator
+from typing import Any
 
 import pytest
 
@@ -161,7 +162,7 @@ def zone_name(host: Target, zones_dataset: None) -> Iterator[str]:
 
 
 @pytest.hookimpl(hookwrapper=True)
-def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
+def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any]:
     """On a real host, print each failure at once, because a time limit may end the run before pytest's summary."""
     report = (yield).get_result()
     if report.failed and item.config.getoption("--target") == "local":

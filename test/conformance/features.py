@@ -1,7 +1,8 @@
 """Features that some releases or installations lack, each with the probe that detects it on a real host."""
 
+from collections.abc import Callable
 from functools import lru_cache
-from typing import Callable, NamedTuple
+from typing import NamedTuple
 
 import pytest
 

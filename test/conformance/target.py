@@ -6,8 +6,9 @@ The target is a lab host, or this host with --target local. This module knows no
 import os
 import subprocess
 import time
+from collections.abc import Callable
 from pathlib import Path
-from typing import TYPE_CHECKING, Callable, NamedTuple, Optional
+from typing import TYPE_CHECKING, NamedTuple
 from xml.sax.saxutils import quoteattr
 
 if TYPE_CHECKING:
@@ -29,14 +30,14 @@ class Target:
 
     platform = ""
     zones = "/var/tmp/conf-zones"
-    neighbour: Optional[str] = None  # an address of another host on the first link, if there is one
-    spare_disk: Optional[str] = None  # a device that may be overwritten
+    neighbour: str | None = None  # an address of another host on the first link, if there is one
+    spare_disk: str | None = None  # a device that may be overwritten
 
-    def run(self, command: str, text: Optional[str] = None) -> CommandOutput:
+    def run(self, command: str, text: str | None = None) -> CommandOutput:
         """Run a command line with /bin/sh, in the C locale and without a terminal, and wait for it."""
         raise NotImplementedError
 
-    def second(self) -> "Optional[Target]":
+    def second(self) -> "Target | None":
         """Return another host that shares the same disks, if there is one."""
         return None
 
@@ -52,7 +53,7 @@ class Target:
         """Write a file on the host."""
         assert self.run(f"cat > {path}", text).status == 0, path
 
-    def do(self, command: str, text: Optional[str] = None) -> str:
+    def do(self, command: str, text: str | None = None) -> str:
         """Run a command that must succeed, and return its standard output."""
         result = self.run(command, text)
         assert result.status == 0, f"{command}: exit {result.status}: {result.err or result.out}"
@@ -111,7 +112,7 @@ class LabTarget(Target):
         self.neighbour = "10.86.0.2" if node == "n1" else "10.86.0.1"
         self.spare_disk = "/dev/dsk/c0t1d0s0"
 
-    def run(self, command: str, text: Optional[str] = None) -> CommandOutput:
+    def run(self, command: str, text: str | None = None) -> CommandOutput:
         process = self.lab.exec(self.node, ["/bin/sh", "-c", command], input=text, check=False)
         return CommandOutput(process.returncode, process.stdout, process.stderr)
 
@@ -123,7 +124,7 @@ class LabTarget(Target):
         self.lab.disk(self.node, "c0t1d0s0", "slow 200")
         return True
 
-    def second(self) -> "Optional[Target]":
+    def second(self) -> "Target | None":
         return LabTarget(self.lab, "n2" if self.node == "n1" else "n1", self.platform)
 
 
@@ -138,7 +139,7 @@ class LocalTarget(Target):
         pools = [m for m in root.out.split() if m.count("/") == 1 and m != "/"]
         self.zones = f"{pools[0]}/conf-zones" if pools else self.zones
 
-    def run(self, command: str, text: Optional[str] = None) -> CommandOutput:
+    def run(self, command: str, text: str | None = None) -> CommandOutput:
         process = subprocess.run(
             ["/bin/sh", "-c", command],
             input=text,

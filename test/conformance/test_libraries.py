@@ -1,7 +1,7 @@
 """The peculiarities of a host's C libraries and Python on which Sundog depends."""
 
 import shlex
-from typing import Iterator
+from collections.abc import Iterator
 
 import pytest
 

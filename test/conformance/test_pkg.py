@@ -1,7 +1,7 @@
 """pkg(1) and the publishing commands. Only dry runs (-n): nothing is installed on the host."""
 
 import os
-from typing import Iterator
+from collections.abc import Iterator
 
 import pytest
 

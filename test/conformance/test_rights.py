@@ -3,7 +3,7 @@
 import itertools
 import os
 import shlex
-from typing import Iterator
+from collections.abc import Iterator
 
 import pytest
 

@@ -1,7 +1,7 @@
 """The standard utilities, in the forms in which Sundog runs them (docs/developer/host-interfaces.md)."""
 
 import re
-from typing import Callable, Iterator
+from collections.abc import Callable, Iterator
 
 import pytest
 

@@ -1,8 +1,8 @@
 """The zone that the cases of one host share. Each case finds it halted, and leaves it halted."""
 
 import shlex
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import Callable, Iterator
 
 from conformance.target import Target
 

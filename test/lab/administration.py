@@ -4,8 +4,8 @@ import random
 import subprocess
 import threading
 from collections import Counter
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
-from typing import Iterator, Mapping
 
 from lab.site import Site
 from sunlab.lab import LabError

@@ -23,11 +23,12 @@ import sys
 import tempfile
 import time
 import traceback
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from datetime import datetime
 from functools import partial
 from pathlib import Path
-from typing import Any, Callable, Optional
+from typing import Any
 
 TOP = Path(__file__).parents[2]
 sys.path[:0] = [str(TOP / "lib"), str(TOP / "test")]
@@ -147,7 +148,7 @@ class Storm:
         self.count[what.split()[0]] = self.count.get(what.split()[0], 0) + 1
         self.due.append((time.monotonic() + self.dice.uniform(low, high), what, undo))
 
-    def victim(self) -> Optional[str]:
+    def victim(self) -> str | None:
         free = [node for node in NODES if node not in self.busy and node in self.lab.init_pids()]
         return self.dice.choice(free) if free else None
 
@@ -184,7 +185,7 @@ class Storm:
     def any_cut(self) -> None:
         self.cut(self.dice.choice((None, *_NETWORKS)), self.dice.random() < 0.4)
 
-    def cut(self, network: Optional[str], one_way: bool) -> None:
+    def cut(self, network: str | None, one_way: bool) -> None:
         node = self.dice.choice(NODES)
         peer = self.dice.choice((None, *(other for other in NODES if other != node)))
         self.lab.cut(node, network, peer, one_way)

@@ -22,7 +22,7 @@ import struct
 import sys
 import time
 from pathlib import Path
-from typing import IO, Optional
+from typing import IO
 
 from lab.chaos_site import GROUPS, NODES
 from sunlab import cgroups, linux, power
@@ -170,7 +170,7 @@ class Watch:
         self.stopping = True
 
 
-def main(arguments: Optional[list[str]] = None) -> None:
+def main(arguments: list[str] | None = None) -> None:
     lab, out = arguments or sys.argv[1:]
     os.nice(-10)  # the observed cluster must not starve the observer
     with open(out, "w", encoding="utf-8") as file:

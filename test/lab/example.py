@@ -2,8 +2,9 @@
 
 import re
 import shutil
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Any, Iterator, Optional
+from typing import Any
 
 from lab.site import Site
 from sunlab.platform import SOLARIS
@@ -20,7 +21,7 @@ PASSWORD = "open-sesame"
 class Example:
     """An example. Labs are isolated from each other, so a test gives its hosts the example's own addresses."""
 
-    def __init__(self, name: str, page: Optional[Path] = None) -> None:
+    def __init__(self, name: str, page: Path | None = None) -> None:
         self.name = name
         self.folder = TOP / "examples" / name
         self.page = page or TOP / "docs/examples" / f"{name}.md"

@@ -1,7 +1,8 @@
 """The hosts that the examples assume, and a client that uses their services."""
 
 import os
-from typing import Any, Sequence
+from collections.abc import Sequence
+from typing import Any
 
 import yaml
 

@@ -2,9 +2,9 @@
 
 import os
 import time
+from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
-from typing import Iterable, Optional
 
 import pytest
 
@@ -80,7 +80,7 @@ class ResourceLimit:
             pass
 
 
-def child_of(pid: int, pids: Iterable[int]) -> Optional[int]:
+def child_of(pid: int, pids: Iterable[int]) -> int | None:
     """Return the process in `pids` whose parent is `pid`, or None."""
     for one in pids:
         try:

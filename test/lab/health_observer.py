@@ -10,7 +10,7 @@ and /metrics of a real console that runs in the test's process.
 import json
 import time
 from contextlib import contextmanager
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 from prometheus_client.parser import text_string_to_metric_families
 
@@ -25,7 +25,7 @@ EXIT_STATUSES = {"ok": 0, "degraded": 1, "stopped": 1, "critical": 2}
 class ReportedHealth(NamedTuple):
     """The health and problems that one source reports. Each problem is (code, name of the subject, node or "")."""
 
-    health: Optional[str]
+    health: str | None
     problems: frozenset[tuple[str, str, str]]
 
     @classmethod

@@ -5,7 +5,7 @@ Any other test may leave faults behind, because `undo_faults` runs before the ne
 """
 
 import contextlib
-from typing import Generator
+from collections.abc import Generator
 
 import pytest
 
@@ -29,7 +29,7 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestR
 
 
 @pytest.hookimpl(wrapper=True, trylast=True)
-def pytest_runtest_teardown(item: pytest.Item) -> Generator[None, None, None]:
+def pytest_runtest_teardown(item: pytest.Item) -> Generator[None]:
     try:
         yield
     except BaseException:

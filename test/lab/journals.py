@@ -2,7 +2,7 @@
 
 import contextlib
 import json
-from typing import Generator
+from collections.abc import Generator
 
 import pytest
 

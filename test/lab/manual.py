@@ -2,7 +2,6 @@
 
 import re
 from pathlib import Path
-from typing import Optional
 
 DOCS = Path(__file__).parents[2] / "docs"
 GUIDES = (
@@ -39,13 +38,13 @@ def task_pages() -> dict[str, Path]:
     }
 
 
-def section(heading: str, page: Optional[Path] = None) -> str:
+def section(heading: str, page: Path | None = None) -> str:
     """Return the text under a heading. Without `page`, the heading is that of a task."""
     text = (page or task_pages()[heading]).read_text(encoding="utf-8")
     return text.split(f"## {heading}\n")[1].partition("\n## ")[0]
 
 
-def commands(heading: str, page: Optional[Path] = None) -> list[str]:
+def commands(heading: str, page: Path | None = None) -> list[str]:
     """Return the commands of the first code block under the heading, without prompts, output and comments."""
     block = section(heading, page).split("```")[1]
     lines = re.findall(r"(?m)^n\d(?:,n\d)*# (.*)", block) or block.strip().splitlines()

@@ -5,7 +5,8 @@ import itertools
 import socket
 import threading
 import time
-from typing import Iterator, NamedTuple
+from collections.abc import Iterator
+from typing import NamedTuple
 
 import dns.exception
 import dns.resolver

@@ -2,9 +2,10 @@
 
 import json
 import os
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Any, Iterator, Mapping, Optional
+from typing import Any
 
 from lab.site import Site
 from lab.witness_site import NODES, WitnessProcess
@@ -123,7 +124,7 @@ def replica_lab(
     groups: str,
     timeout_s: int = 6,
     disk_size: str = "128M",
-    files: Optional[Mapping[str, str]] = None,
+    files: Mapping[str, str] | None = None,
     has_shared_disk: bool = False,
     has_disk_faults: bool = False,
     platform: str = "illumos",

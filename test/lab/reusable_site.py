@@ -6,8 +6,9 @@ A test sees only the events since its own start, so each test passes alone and i
 import contextlib
 import json
 import time
+from collections.abc import Callable
 from pathlib import Path
-from typing import Any, Callable, Optional, TypeVar
+from typing import Any, TypeVar
 
 import pytest
 
@@ -154,7 +155,7 @@ class ReusableSite(QueriedSite):
             self.start_led_by_others("n1", PATIENCE_S)
             self.mend()
 
-    def agreed_owner(self) -> Optional[str]:
+    def agreed_owner(self) -> str | None:
         """Return the owner on which all nodes agree and whose kernel has the address, or None.
 
         The ledger alone is not enough: it still names a host that rebooted before its absence was detected.

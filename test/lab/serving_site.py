@@ -9,10 +9,11 @@ import shutil
 import socket
 import threading
 import time
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from functools import partial
 from pathlib import Path
-from typing import Any, Iterable, Iterator, Mapping, Optional, Sequence
+from typing import Any
 
 from lab.site import Site
 from sundog.errors import SundogError
@@ -68,8 +69,8 @@ def write_lab_files(
     net: int,
     wanted: Mapping[str, Mapping[str, str]],
     watch: str = "",
-    disks: Optional[Mapping[str, Any]] = None,
-    files: Optional[Mapping[str, str]] = None,
+    disks: Mapping[str, Any] | None = None,
+    files: Mapping[str, str] | None = None,
     order: Mapping[str, str] = {},
     more: Sequence[str] = (),
     monitors: Mapping[str, Mapping[str, str]] = {},

@@ -1,8 +1,8 @@
 """A lab of two hosts that share one disk, with a client on their network and a zone on a pool of that disk."""
 
 import os
+from collections.abc import Callable
 from pathlib import Path
-from typing import Callable
 
 from lab.two_hosts import until
 from sunlab.lab import Lab

@@ -3,8 +3,9 @@
 import json
 import os
 import time
+from collections.abc import Callable, Mapping
 from pathlib import Path
-from typing import Any, Callable, Mapping, Optional
+from typing import Any
 
 from sundog.control.client import Control
 from sundog.errors import SundogError
@@ -23,10 +24,10 @@ def layout(
     net: int,
     nodes: tuple[str, ...],
     quorum: str = "",
-    hostids: Optional[Mapping[str, str]] = None,
-    disks: Optional[Mapping[str, Any]] = None,
+    hostids: Mapping[str, str] | None = None,
+    disks: Mapping[str, Any] | None = None,
     server: str = "exec, start: /usr/bin/sleep 100000 &",
-    files: Optional[Mapping[str, str]] = None,
+    files: Mapping[str, str] | None = None,
     links: tuple[str, ...] = (),
     serial: tuple[Mapping[str, str], ...] = (),
     ipv6: bool = False,
@@ -189,7 +190,7 @@ class Site:
         except (LabError, SundogError):
             return {}
 
-    def owner(self, ask: str) -> Optional[str]:
+    def owner(self, ask: str) -> str | None:
         group = self.status(ask).get("groups", {}).get(self.group, {})
         return group.get("owner") if group.get("state") == "online" else None
 

@@ -5,7 +5,6 @@ import logging
 import time
 from datetime import datetime
 from pathlib import Path
-from typing import Optional
 
 from lab.example import TOP, Example
 from lab.order_client import Commit, OrderClient
@@ -132,7 +131,7 @@ class Exercise:
         self.check("return of the east", "n3")
 
 
-def run_exercise(example: Example, folder: Path, platform: str, shared_variant: Optional[dict] = None) -> None:
+def run_exercise(example: Example, folder: Path, platform: str, shared_variant: dict | None = None) -> None:
     """Run all steps. `shared_variant` is a configuration in which n1 and n2 share their pool."""
     with (
         two_sites(example, folder, "sites", shared_variant, platform) as site,

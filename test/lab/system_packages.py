@@ -1,6 +1,6 @@
 """Prepares lab hosts for `sundog upgrade --os`, and publishes updates of their operating system."""
 
-from typing import Sequence
+from collections.abc import Sequence
 
 from lab.site import Site
 

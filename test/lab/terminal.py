@@ -31,7 +31,7 @@ class Terminal:
         self.text = ""
         self.answered = 0
         self.end, inner = pty.openpty()
-        self.process: "subprocess.Popen[bytes]" = lab.popen(
+        self.process: subprocess.Popen[bytes] = lab.popen(
             step.host, ["/bin/sh", "-c", step.command], stdin=inner, stdout=inner, stderr=inner
         )
         os.close(inner)

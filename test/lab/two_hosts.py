@@ -2,7 +2,8 @@
 
 import os
 import time
-from typing import Any, Callable
+from collections.abc import Callable
+from typing import Any
 
 from sunlab.lab import Lab
 

@@ -4,9 +4,10 @@ import os
 import re
 import subprocess
 import time
+from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Any, Iterator, Optional
+from typing import Any
 
 import yaml
 
@@ -120,7 +121,7 @@ def name_server(lab: Lab, example: Example, folder: Path) -> Iterator[bytes]:
 
 @contextmanager
 def two_sites(
-    example: Example, folder: Path, name: str, variant: Optional[dict[str, Any]] = None, platform: str = "illumos"
+    example: Example, folder: Path, name: str, variant: dict[str, Any] | None = None, platform: str = "illumos"
 ) -> Iterator[TwoSites]:
     """Follow the example's page, and yield the cluster with the database on n1.
 

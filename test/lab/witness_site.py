@@ -7,7 +7,7 @@ import signal
 import subprocess
 import sys
 from pathlib import Path
-from typing import Any, Optional
+from typing import Any
 
 from lab.site import layout
 
@@ -42,7 +42,7 @@ class WitnessProcess:
             f"listen: {address}:3122\ndirectory: {self.store}\nclusters:\n  site: {{key_file: {folder}/key}}\n"
         )
         os.chmod(folder / "key", 0o600)
-        self.process: Optional["subprocess.Popen[bytes]"] = None
+        self.process: subprocess.Popen[bytes] | None = None
 
     def start(self) -> None:
         self.process = self.lab.popen(

@@ -3,8 +3,9 @@
 import base64
 import os
 import shlex
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from typing import Any, Iterator, NamedTuple, Sequence
+from typing import Any, NamedTuple
 
 from lab.site import Site
 from sunlab.lab import Lab

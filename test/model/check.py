@@ -25,7 +25,6 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Optional
 
 MODEL = Path(__file__).with_name("sundog.pml")
 #: An instance that defines one of these names uses another model.
@@ -206,7 +205,7 @@ def model_of(defines: dict[str, int]) -> Path:
     return next((MODEL.with_name(file) for name, file in OTHER_MODELS.items() if name in defines), MODEL)
 
 
-def define_flags(defines: dict[str, int], without: Optional[str] = None) -> list[str]:
+def define_flags(defines: dict[str, int], without: str | None = None) -> list[str]:
     flags = [f"-D{name}={value}" for name, value in defines.items()]
     if without == "GUARD":
         flags.append("-DGUARD=0")
@@ -215,13 +214,13 @@ def define_flags(defines: dict[str, int], without: Optional[str] = None) -> list
     return flags
 
 
-def digest(defines: dict[str, int], without: Optional[str] = None) -> str:
+def digest(defines: dict[str, int], without: str | None = None) -> str:
     """Return a digest of everything that the result of an exploration depends on."""
     commands = [*SPIN, *define_flags(defines, without), *COMPILE, *EXPLORE]
     return hashlib.sha256(model_of(defines).read_bytes() + "\0".join(commands).encode()).hexdigest()[:16]
 
 
-def recorded_failure(defines: dict[str, int], without: Optional[str] = None) -> Optional[bool]:
+def recorded_failure(defines: dict[str, int], without: str | None = None) -> bool | None:
     """Return whether an assertion failed in the recorded exploration, or None if this exact instance is not
     on record.
     """
@@ -230,7 +229,7 @@ def recorded_failure(defines: dict[str, int], without: Optional[str] = None) -> 
 
 
 def explore(
-    defines: dict[str, int], without: Optional[str] = None, within_s: float = 1800, brief: bool = False
+    defines: dict[str, int], without: str | None = None, within_s: float = 1800, brief: bool = False
 ) -> Exploration:
     """Explore one instance. Raises RuntimeError if the exploration is incomplete.
 

@@ -9,8 +9,8 @@ import argparse
 import json
 import re
 from collections import defaultdict
+from collections.abc import Iterable
 from pathlib import Path
-from typing import Iterable
 from xml.etree.ElementTree import ParseError
 
 from runner.results import Result, has_failure, read_junit

@@ -5,7 +5,6 @@ import os
 import subprocess
 import sys
 from pathlib import Path
-from typing import Optional
 
 PACKAGES = Path(__file__).parents[2] / "lib/sunlab/packages"
 #: bin/bootstrap --python keeps a venv for each interpreter here.
@@ -13,7 +12,7 @@ OTHER_PYTHONS = Path(__file__).parents[2] / ".cache/pythons"
 
 
 @functools.cache
-def find_lab_obstacle() -> Optional[str]:
+def find_lab_obstacle() -> str | None:
     """Return why no lab can run here, or None."""
     if Path(sys.prefix).resolve().parent == OTHER_PYTHONS.resolve():
         return "lab hosts run the system's Python, not that of --python"

@@ -2,9 +2,9 @@
 
 import json
 import subprocess
+from collections.abc import Sequence
 from dataclasses import asdict, dataclass
 from pathlib import Path
-from typing import Optional, Sequence
 
 from runner.parts import Part
 from runner.results import Result
@@ -20,7 +20,7 @@ class MergeError(Exception):
 @dataclass(frozen=True)
 class PartReport:
     part: Part
-    commit: Optional[str]  # None unless the checkout was exactly this commit before and after the run
+    commit: str | None  # None unless the checkout was exactly this commit before and after the run
     has_all_tests: bool  # False if options of pytest or a shallow clone may have left tests out
     results: Sequence[Result]
 
@@ -28,7 +28,7 @@ class PartReport:
         (directory / FILE_NAME).write_text(json.dumps(asdict(self), indent=1) + "\n")
 
 
-def ask_git(*arguments: str) -> Optional[str]:
+def ask_git(*arguments: str) -> str | None:
     """Return the output of git in the checkout, or None if it fails."""
     command = ["git", "-c", f"safe.directory={TOP}", "-C", str(TOP), *arguments]
     try:
@@ -37,7 +37,7 @@ def ask_git(*arguments: str) -> Optional[str]:
         return None
 
 
-def find_clean_commit() -> Optional[str]:
+def find_clean_commit() -> str | None:
     """Return the commit of the checkout, or None if it has other changes or is no git checkout."""
     is_clean = ask_git("status", "--porcelain", "--untracked-files=normal") == ""
     return ask_git("rev-parse", "HEAD") if is_clean else None

@@ -6,8 +6,8 @@ their lab. The division depends only on the checkout, so parts that run on diffe
 
 import argparse
 import re
+from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Mapping
 
 MAX_PARTS = 100
 

@@ -6,9 +6,9 @@ import shlex
 import signal
 import subprocess
 import time
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Iterator, Sequence
 from xml.etree.ElementTree import ParseError
 
 from runner.results import Result, has_failure, read_junit

@@ -9,8 +9,8 @@ import re
 import secrets
 import shlex
 import sys
+from collections.abc import Sequence
 from dataclasses import replace
-from typing import Sequence
 
 from runner.durations import estimate_durations
 from runner.machine import find_lab_obstacle

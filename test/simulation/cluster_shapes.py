@@ -1,6 +1,7 @@
 """Common cluster topologies and the faults that each must survive, shared by the simulator and the lab."""
 
-from typing import Any, Mapping, NamedTuple
+from collections.abc import Mapping
+from typing import Any, NamedTuple
 
 FAULTS = ("owner dies", "standby dies", "resource fails", "host drained")
 

@@ -6,7 +6,8 @@ host's active groups follow, marked `*` if the host can write and `!` if not.
 
 import re
 from collections import deque
-from typing import TYPE_CHECKING, Iterator
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from simulation.hardware.machine import Machine

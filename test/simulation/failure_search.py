@@ -10,9 +10,10 @@ test file to begin with. The output is one line of JSON with the violated rule, 
 import json
 import sys
 import time
+from collections.abc import Callable, Iterator, Sequence
 from itertools import count
 from pathlib import Path
-from typing import Any, Callable, Iterator, Optional, Sequence
+from typing import Any
 
 import pytest
 
@@ -72,7 +73,7 @@ _TESTS = (
 )
 _EXCLUDED = ("storms", "thirty_two")
 
-SearchResult = tuple[Optional[str], str]  # rule, where
+SearchResult = tuple[str | None, str]  # rule, where
 
 
 def rule_of(error: BaseException) -> str:

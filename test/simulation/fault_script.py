@@ -6,10 +6,11 @@ virtual seconds.
 
 import json
 from collections import deque
+from collections.abc import Callable, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 from random import Random
-from typing import Any, Callable, Optional, Sequence, TypeVar
+from typing import Any, TypeVar
 
 T = TypeVar("T")
 
@@ -72,10 +73,10 @@ class RecordingRandom:
 
     def __init__(self, random: Random) -> None:
         self.unrecorded = random
-        self._fault: Optional[Fault] = None
-        self._script: Optional[deque[Any]] = None
+        self._fault: Fault | None = None
+        self._script: deque[Any] | None = None
 
-    def call_for_fault(self, fault: Optional[Fault], script: Optional[deque[Any]], call: Callable[[], T]) -> T:
+    def call_for_fault(self, fault: Fault | None, script: deque[Any] | None, call: Callable[[], T]) -> T:
         """Call `call`, and attribute the values that it draws to `fault`."""
         outer = self._fault, self._script
         self._fault = fault
@@ -133,7 +134,7 @@ def to_json_value(value: Any) -> Any:
     return getattr(value, "key", getattr(value, "name", value))
 
 
-def _find(name: Any, among: Sequence[T]) -> T:
+def _find[T](name: Any, among: Sequence[T]) -> T:
     for candidate in among:
         if to_json_value(candidate) == name:
             return candidate

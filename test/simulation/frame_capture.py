@@ -1,7 +1,7 @@
 """Captures frames for a test, which can then deliver them again or late."""
 
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import Callable, Iterator, Optional
 
 from simulation.hardware.machine import Machine
 from simulation.hardware.network import Frame
@@ -17,7 +17,7 @@ def capture_frames(world: World, wanted: FrameFilter, lost: bool = False) -> Ite
     captured: list[Frame] = []
     send = world.wire.send
 
-    def capture(sender: Machine, to: str, body: Optional[Body]) -> None:
+    def capture(sender: Machine, to: str, body: Body | None) -> None:
         if body is not None and wanted(sender, to, body):
             captured.append(Frame(sender.name, sender.boot_id, sender.incarnation, body))
             if lost:

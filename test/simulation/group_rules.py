@@ -1,8 +1,9 @@
 """Builds clusters whose groups have placement rules, given with the keys of cluster.yaml."""
 
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from random import Random
-from typing import Any, Mapping, Sequence
+from typing import Any
 
 from simulation.world_builder import with_group
 from sundog.config.model import Cluster, Rules

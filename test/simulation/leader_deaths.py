@@ -8,8 +8,9 @@ again for a read.
 """
 
 import sys
+from collections.abc import Sequence
 from random import Random
-from typing import NamedTuple, Optional, Sequence
+from typing import NamedTuple
 
 from simulation.world import World
 
@@ -42,7 +43,7 @@ def _random_world(draw: Random, seed: int) -> tuple[World, list[str]]:
     return world.settle().run(5), cut_off
 
 
-def kill_leader(seed: int, slowest_s: float = _USUAL_S) -> Optional[LeaderDeath]:
+def kill_leader(seed: int, slowest_s: float = _USUAL_S) -> LeaderDeath | None:
     """Simulate one leader's death.
 
     Return None if the leader was to be cut off, or lost the leadership before it died.

@@ -1,8 +1,8 @@
 """Reads and writes the results of mutation testing, in test/simulation/mutations/mutants.md."""
 
+from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Mapping, Optional
 
 from simulation.mutations import MUTATIONS
 from simulation.mutations.mutation import Mutation, short
@@ -63,7 +63,7 @@ def format_report(known: Mapping[str, MutantResult]) -> str:
     return _HEAD.format(summary=summary) + "".join(rows)
 
 
-def _row(mutation: Mutation, verdict: Optional[MutantResult]) -> str:
+def _row(mutation: Mutation, verdict: MutantResult | None) -> str:
     taken, becomes = (f"`{short(text)}`" if text.strip() else "nothing" for text in (mutation.old, mutation.new))
     if verdict is None:
         rule = _NO_RESULT

@@ -17,10 +17,10 @@ import signal
 import sys
 import time
 from collections import Counter
+from collections.abc import Iterator, Sequence
 from concurrent.futures import FIRST_COMPLETED, Future, ProcessPoolExecutor, wait
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Iterator, Optional, Sequence
 
 from simulation.checks.exemptions import format_counts
 from simulation.checks.invariants import InvariantViolation
@@ -37,7 +37,7 @@ _PROGRESS_EVERY_S = 600.0  # interval between progress lines
 _NEW_SEEDS = range(10**6, 10**12)  # far from the seeds that tests use
 _SHORT_STORM_S = 120.0
 
-Attempt = tuple[int, Optional[Result], Optional[Script]]
+Attempt = tuple[int, Result | None, Script | None]
 
 
 @dataclass
@@ -113,7 +113,7 @@ def try_seed(seed: int, storm_s: float, timeout_s: float, profile: str) -> Attem
         raise RuntimeError(f"seed {seed}, profile {profile}: the simulation itself failed") from error
 
 
-def parse_arguments(argv: Optional[Sequence[str]] = None) -> argparse.Namespace:
+def parse_arguments(argv: Sequence[str] | None = None) -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog="test/simulation/run",
         description=__doc__,
@@ -167,7 +167,7 @@ def check_arguments(parser: argparse.ArgumentParser, arguments: argparse.Namespa
             parser.error(f"--replay cannot read its script: {error}")
 
 
-def main(argv: Optional[Sequence[str]] = None) -> int:
+def main(argv: Sequence[str] | None = None) -> int:
     arguments = parse_arguments(argv)
     if arguments.replay is not None:
         return replay_file(arguments.replay)
@@ -268,7 +268,7 @@ def _ignore_signals() -> None:
 
 
 def _run_in_pool(pool: ProcessPoolExecutor, seeds: list[int], arguments: argparse.Namespace, summary: Summary) -> None:
-    running: "set[Future[Attempt]]" = set()
+    running: set[Future[Attempt]] = set()
     todo = iter(seeds)
     progress_at = time.perf_counter() + _PROGRESS_EVERY_S
     while True:

@@ -4,9 +4,9 @@ test_mutants.py runs them with a rule removed, and failure_search.py with a guar
 AssertionError, or its subclass `Broken`, on failure.
 """
 
+from collections.abc import Callable
 from functools import partial
 from pathlib import Path
-from typing import Callable, Optional
 
 from simulation.checks.unaided_recovery import await_recovery
 from simulation.fault_script import Script
@@ -223,7 +223,7 @@ def backup(world: World, key: str) -> Callable[[], None]:
     return restore
 
 
-def host_is_restored_from_backup(world: Optional[World] = None) -> World:
+def host_is_restored_from_backup(world: World | None = None) -> World:
     """A host is restored from a full backup. Its incarnation reveals that, so it loses its vote."""
     world = (world or three_nodes()).settle()
     put_back = backup(world, "n3")

@@ -2,8 +2,8 @@
 recover fully.
 """
 
+from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
-from typing import Optional, Sequence
 
 from simulation.checks.invariants import InvariantViolation
 from simulation.checks.liveness import LivenessChecker
@@ -43,7 +43,7 @@ class Result:
 
 
 def run_seed(
-    seed: int, storm_s: float = 120.0, every_s: Optional[float] = None, timeout_s: float = 2.0, profile: str = "mixed"
+    seed: int, storm_s: float = 120.0, every_s: float | None = None, timeout_s: float = 2.0, profile: str = "mixed"
 ) -> Result:
     """Run one seed. Raise `InvariantViolation` if an invariant is violated, or if the cluster does not recover after
     the storm.
@@ -59,13 +59,13 @@ def replay(script: Script, lanes: bool = False) -> Result:
     return _run(script, None, script.faults, lanes)
 
 
-def _run(script: Script, every_s: Optional[float], faults: Optional[Sequence[Fault]], lanes: bool) -> Result:
+def _run(script: Script, every_s: float | None, faults: Sequence[Fault] | None, lanes: bool) -> Result:
     world = random_world(script.seed, script.timeout_s, script.profile)
     if profiles.random_for_seed(script.seed + 3).random() < 0.5:
         use_default_windows(world)
     if lanes:
         world.lanes = []
-    storm: Optional[Storm] = None
+    storm: Storm | None = None
     try:
         world.settle()
         LivenessChecker(world)

@@ -5,8 +5,8 @@ the idle time between faults is shortened for as long as the violation remains.
 """
 
 import time
+from collections.abc import Callable
 from dataclasses import replace
-from typing import Callable, Optional
 
 from simulation.checks.invariants import InvariantViolation
 from simulation.fault_script import Fault, Script
@@ -23,7 +23,7 @@ class Shrinker:
         self.rule = rule
         self.tries = 0
         self._end = time.process_time() + within_s
-        self.broken: Optional[InvariantViolation] = None
+        self.broken: InvariantViolation | None = None
 
     def shortest(self) -> Script:
         if not self._reproduces(self.best):

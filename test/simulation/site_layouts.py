@@ -1,9 +1,10 @@
 """Generates the clusters of the profile `sites`."""
 
+from collections.abc import Mapping
 from dataclasses import replace
 from itertools import permutations
 from random import Random
-from typing import Mapping, NamedTuple
+from typing import NamedTuple
 
 from simulation.world import World
 from sundog.config.model import ReplicaRoute, Rules

@@ -1,6 +1,7 @@
 """Virtual time: an event queue whose order depends only on the seed, and the hosts' clocks."""
 
-from typing import Any, Callable
+from collections.abc import Callable
+from typing import Any
 
 
 class Timeline:

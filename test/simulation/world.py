@@ -5,8 +5,8 @@ every step, and a violation raises `InvariantViolation` with the seed and the re
 """
 
 from collections import Counter, deque
+from collections.abc import Callable
 from dataclasses import replace
-from typing import Callable, Optional
 
 from simulation.checks.host_costs import CostChecker
 from simulation.checks.host_repairs import RepairChecker
@@ -69,10 +69,10 @@ class World(WorldView):
         self.unplugged: set[str] = set()  # machines that no router answers
         self.codes: dict[str, int] = {}  # journal entries by code
         self._down_since: dict[str, float] = {}  # group -> when its owner lost power
-        self.liveness: Optional[LivenessChecker] = None  # set in random runs, to check liveness during faults
+        self.liveness: LivenessChecker | None = None  # set in random runs, to check liveness during faults
         self.note_count = 0
         self.last_note = ""
-        self.lanes: Optional[list[TraceLine]] = None  # the full trace, if requested
+        self.lanes: list[TraceLine] | None = None  # the full trace, if requested
         self._trace: deque[tuple[float, str, str]] = deque(maxlen=_TRACE_LINES)
 
     def replicate(self, group: str, max_loss_s: float = 6.0, every_s: float = 1.0, data_on: str = "") -> "World":
@@ -99,7 +99,7 @@ class World(WorldView):
 
     # ---- time
 
-    def run(self, for_s: float = 0.0, until: Optional[Callable[[], bool]] = None, within_s: float = 60.0) -> "World":
+    def run(self, for_s: float = 0.0, until: Callable[[], bool] | None = None, within_s: float = 60.0) -> "World":
         """Run for `for_s` seconds, or until `until` is true. Raise `InvariantViolation` if that takes longer than
         `within_s`.
         """
@@ -156,7 +156,7 @@ class World(WorldView):
         assert self.leader() != node
         return self
 
-    def kill_daemon(self, key: str, back_in_s: Optional[float] = 0.5) -> "World":
+    def kill_daemon(self, key: str, back_in_s: float | None = 0.5) -> "World":
         """Kill the coordinator. SMF restarts it after `back_in_s`, or never if that is None."""
         machine = self.machines[key]
         machine.kill_daemon()

@@ -1,8 +1,9 @@
 """Builds a simulated cluster: nodes, quorum devices, groups, fence devices and machines."""
 
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from random import Random
-from typing import Mapping, Optional, Sequence, TypeVar
+from typing import TypeVar
 from zlib import crc32
 
 from simulation.checks.invariants import Invariants
@@ -90,7 +91,7 @@ class WorldBuilder:
         )
         self.wire = Network(self.timeline, self.random, names)
         self.machines: dict[str, Machine] = {}
-        self.pings: Optional[PingTargets] = None  # set if ping targets are the tie-breaker
+        self.pings: PingTargets | None = None  # set if ping targets are the tie-breaker
         self.partitions: dict[str, SimulatedQuorumDevice] = {}
         self.pools = Pools()
         self.devices: dict[str, PowerSwitch] = {}  # by node
@@ -130,7 +131,7 @@ class WorldBuilder:
         name: str,
         on: str = "",
         nodes: tuple[str, ...] = (),
-        pool: Optional[bool] = None,
+        pool: bool | None = None,
         failback: str = "manual",
         steps: Steps = _STEPS,
     ) -> Builder:
@@ -180,7 +181,7 @@ class WorldBuilder:
         by: str = "ipmi",
         delay_s: float = 0.0,
         identified: bool = False,
-        early_failover: Optional[bool] = None,
+        early_failover: bool | None = None,
     ) -> Builder:
         """Add fence devices for these nodes (default: all).
 

@@ -1,6 +1,7 @@
 """Read-only queries on a world: which hosts are up, where groups are active, and what the ledger says."""
 
-from typing import TYPE_CHECKING, Mapping, Optional
+from collections.abc import Mapping
+from typing import TYPE_CHECKING
 
 from simulation.hardware.machine import Machine
 from simulation.hardware.smf import SimulatedSmf
@@ -49,11 +50,11 @@ class WorldView(WorldBuilder):
         """Return the group's entry in the newest chosen ledger."""
         return self.invariants.latest.groups.get(group, GroupEntry())
 
-    def owner(self, group: str) -> Optional[str]:
+    def owner(self, group: str) -> str | None:
         entry = self.entry(group)
         return None if entry.state == OFFLINE else entry.owner
 
-    def online(self, group: str) -> Optional[str]:
+    def online(self, group: str) -> str | None:
         """Return the node on which the group is online, both in the ledger and in fact."""
         entry = self.entry(group)
         active = [machine for machine in self.active_on(group) if machine.can_write]
@@ -80,7 +81,7 @@ class WorldView(WorldBuilder):
             return self.partitions[voter].store_id
         return voters.PING if voter == voters.ARBITER else self.machines[voter].stored.store_id
 
-    def leader(self) -> Optional[str]:
+    def leader(self) -> str | None:
         return next(
             (
                 machine.key

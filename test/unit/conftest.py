@@ -1,7 +1,7 @@
 """Keeps unit tests from changing their host: state files go to a temporary directory, and no daemon can reset it."""
 
 import itertools
-from typing import Iterator
+from collections.abc import Iterator
 
 import pytest
 

@@ -3,7 +3,8 @@
 import json
 import socketserver
 import threading
-from typing import Any, Callable, Optional
+from collections.abc import Callable
+from typing import Any
 
 from sundog.message_codec import restore
 
@@ -67,7 +68,7 @@ class Coordinator(socketserver.ThreadingUnixStreamServer):
         self.entries: list[Entry] = []
         self.answers: dict[str, Entry] = {}  # replies by operation, which override the default ones
         self.asked: list[Entry] = []
-        self.on_request: Callable[[Entry], Optional[Entry]] = lambda request: None
+        self.on_request: Callable[[Entry], Entry | None] = lambda request: None
         self.changed = threading.Condition()
         self.changes: list[Entry] = []
         self.gone = False

@@ -6,9 +6,9 @@ below the kernel's range (32768 and up), and each test process has a block of it
 
 import errno
 import socket
-from functools import lru_cache
+from collections.abc import Iterator
+from functools import cache
 from itertools import cycle, islice
-from typing import Iterator
 
 FIRST = 20000
 END = 32000
@@ -25,7 +25,7 @@ def can_bind(sock: socket.socket, address) -> bool:
     return True
 
 
-@lru_cache(maxsize=None)
+@cache
 def own_block() -> tuple[socket.socket, Iterator[int]]:
     """Reserve a block of ports, and return the socket and the ports. The socket's abstract name holds the block."""
     reservation = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)

@@ -6,9 +6,10 @@ object whose class no reached code names are missed.
 
 import ast
 import importlib.util
-from functools import lru_cache
+from collections.abc import Collection, Iterable, Iterator
+from functools import cache
 from pathlib import Path
-from typing import Collection, Iterable, Iterator, NamedTuple, Optional
+from typing import NamedTuple
 
 LIB = Path(__file__).parents[2] / "lib"
 _FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
@@ -24,8 +25,8 @@ class Source(NamedTuple):
     imported: dict[str, Name]
 
 
-@lru_cache(maxsize=None)
-def _find_file(module: str) -> Optional[Path]:
+@cache
+def _find_file(module: str) -> Path | None:
     path = LIB / module.replace(".", "/")
     return next((file for file in (path.with_suffix(".py"), path / "__init__.py") if file.is_file()), None)
 
@@ -48,7 +49,7 @@ def _read_import(node: ast.AST) -> Iterator[tuple[str, Name]]:
             yield alias.asname or alias.name, target
 
 
-@lru_cache(maxsize=None)
+@cache
 def _read(module: str) -> Source:
     source = Source({}, {})
     file = _find_file(module)
@@ -71,7 +72,7 @@ def _walk(node: ast.AST, skipped: Collection[str]) -> Iterator[ast.AST]:
             pending += ast.iter_child_nodes(node)
 
 
-@lru_cache(maxsize=None)
+@cache
 def _follow(name: Name, skipped: frozenset[str]) -> tuple[set[str], set[Name]]:
     """Return the modules that a definition imports, and the names that it uses."""
     source = _read(name.module)

@@ -6,7 +6,7 @@ Replies are only recorded while a test runs, and validated after it, so that no 
 import json
 import re
 from contextlib import contextmanager
-from functools import lru_cache
+from functools import cache
 
 import pytest
 
@@ -17,7 +17,7 @@ from sundog.daemon.operations import ClientCall
 _validated = set()
 
 
-@lru_cache(maxsize=None)
+@cache
 def _validator(reply_type):
     import jsonschema
 

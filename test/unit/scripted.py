@@ -1,7 +1,8 @@
 """A fake host whose commands return scripted output, modelled on that of the real commands."""
 
+from collections.abc import Sequence
 from itertools import takewhile
-from typing import Any, Optional, Sequence, Union
+from typing import Any
 
 from sundog.solaris.host import Host
 from sundog.system.run import CommandResult
@@ -47,12 +48,12 @@ def repeat_columns(argv: Sequence[str], output: str) -> str:
 class Script:
     """A command runner. The keys of `answers` are prefixes of command lines, without directory; the longest wins."""
 
-    def __init__(self, answers: dict[str, Union[Answer, list[Answer]]]) -> None:
+    def __init__(self, answers: dict[str, Answer | list[Answer]]) -> None:
         self.answers = answers
         self.asked: list[str] = []
         self.environments: dict[str, list[str]] = {}  # the variables of each command that was run through env(1)
 
-    def __call__(self, argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> CommandResult:
+    def __call__(self, argv: Sequence[str], *, timeout_s: float, input: str | None = None) -> CommandResult:
         assert argv[0].startswith("/"), "commands are named by their absolute path"
         if argv[0] == "/usr/bin/env":
             settings = list(takewhile(lambda word: not word.startswith("/"), argv[1:]))
@@ -83,7 +84,7 @@ class Script:
         return CommandResult(tuple(argv), *answer, answer[0] == -9, 0.0)
 
 
-def host(**answers: Union[Answer, list[Answer]]) -> tuple[Host, Script]:
+def host(**answers: Answer | list[Answer]) -> tuple[Host, Script]:
     """Return a scripted host and its script. Underscores in a keyword stand for spaces: zpool_list=(0, "…", "")."""
     script = Script({name.replace("_", " "): answer for name, answer in answers.items()})
     return Host(script), script

@@ -2,8 +2,8 @@
 
 import ast
 import re
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Iterator
 
 from sundog.cli.main import run
 from sundog.cli.parts import command_context

@@ -6,7 +6,7 @@ import subprocess
 import sys
 import typing
 from pathlib import Path
-from typing import Annotated, Any, NamedTuple, Optional
+from typing import Annotated, Any, NamedTuple
 
 import pytest
 import yaml
@@ -124,8 +124,8 @@ class AllShapes(NamedTuple):
 
     paths: Annotated[tuple[AbsPath, ...], "where"]
     level: Annotated[int, "how much"] = 3
-    name: Annotated[Optional[Name], "who"] = None
-    others: Optional[tuple[Field, ...]] = None
+    name: Annotated[Name | None, "who"] = None
+    others: tuple[Field, ...] | None = None
     plain: str = "as it is"
 
 

@@ -6,11 +6,12 @@ A layer is a package or module directly below lib/sundog.
 import ast
 import re
 from collections import defaultdict
-from functools import lru_cache
+from collections.abc import Iterator
+from functools import cache
 from graphlib import TopologicalSorter
 from os.path import commonprefix
 from pathlib import Path
-from typing import Iterator, NamedTuple
+from typing import NamedTuple
 
 import pytest
 
@@ -101,12 +102,12 @@ class Source(NamedTuple):
     nested_conditional_lines: list[int]
 
 
-@lru_cache(maxsize=None)
+@cache
 def sources(top: Path) -> list[Path]:
     return sorted(path for path in top.rglob("*.py") if "__pycache__" not in path.parts)
 
 
-@lru_cache(maxsize=None)
+@cache
 def read_source(path: Path) -> Source:
     """Parse a file. Raise SyntaxError if Python 3.13 cannot parse it."""
     text = path.read_text(encoding="utf-8")
@@ -144,7 +145,7 @@ def imports_of_packages(paths: list[Path], packages: list[str]) -> list[str]:
     ]
 
 
-@lru_cache(maxsize=None)
+@cache
 def layer_of(path: Path) -> str:
     return path.relative_to(SUNDOG).parts[0].removesuffix(".py")
 
@@ -265,7 +266,7 @@ def test_modules_have_no_import_cycle(package: str) -> None:
         for importer, path in files.items()
     }
 
-    @lru_cache(maxsize=None)
+    @cache
     def reachable_from(module: str) -> frozenset:
         seen = set()
         frontier = {module}

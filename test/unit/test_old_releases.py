@@ -2,7 +2,7 @@
 
 import ast
 import re
-from functools import lru_cache
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -19,7 +19,7 @@ FORMAT_CONSTANT = re.compile(r"\b(formats\.[A-Z]+|Feature\.\w+)$")
 FORMAT_VALUE = re.compile(r"(^|[._'])format(_number|'\]|'\)|', \w+\)|\([\w.]*\))?$")
 
 
-@lru_cache(maxsize=None)
+@cache
 def read_sources():
     return {str(path.relative_to(SUNDOG)): path.read_text(encoding="utf-8") for path in SUNDOG.rglob("*.py")}
 

@@ -5,7 +5,7 @@ import difflib
 import re
 import subprocess
 import sys
-from functools import lru_cache
+from functools import cache
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -43,7 +43,7 @@ def list_defined_names(tree):
     return [name for name in names if not name.startswith("_")]
 
 
-@lru_cache(maxsize=None)
+@cache
 def list_imported_words():
     """Return the words of the product that follow a dot or are imported from a type."""
     text = "\n".join(path.read_text(encoding="utf-8") for path in TOP.glob("lib/sundog/**/*.py"))

@@ -2,7 +2,7 @@
 
 import ast
 import re
-from typing import Iterator
+from collections.abc import Iterator
 
 import pytest
 

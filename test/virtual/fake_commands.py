@@ -1,10 +1,11 @@
 """The commands, processes and clock below the shipped code of `exec` and `service`."""
 
 import os
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
 from types import SimpleNamespace
-from typing import Any, Iterator, Mapping, Optional
+from typing import Any
 
 from sundog import runtime
 from sundog.platforms.processes import ProcessTracker
@@ -73,7 +74,7 @@ def _is_zone_running(zone: str) -> bool:
     return any(config and zone in config.exclusive_names("zone") for config in active)
 
 
-def _read_zone_id(run: Run, zone: str) -> Optional[int]:
+def _read_zone_id(run: Run, zone: str) -> int | None:
     return 1 if _is_zone_running(zone) else None
 
 

@@ -1,7 +1,7 @@
 """An SMF service of a virtual host, as a resource of type `service` sees it through svcs, svcadm and svcprop."""
 
+from collections.abc import Sequence
 from functools import partial
-from typing import Optional, Sequence
 
 from sundog.errors import SundogError
 from sundog.solaris import smf
@@ -19,7 +19,7 @@ class HostService:
 
     def __init__(self, resource: VirtualResource) -> None:
         self._resource = resource
-        self._method: Optional[Process] = None
+        self._method: Process | None = None
         self._failures = 0
         self.lacks_dependency = False  # once enabled, it stays offline
         self.set_running(resource.is_active)

@@ -8,7 +8,7 @@ import shutil
 import signal
 from functools import partial
 from pathlib import Path
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog.cli import main as cli
 from sundog.daemon.main import MISCONFIGURED, DaemonPaths, DaemonRun
@@ -31,7 +31,7 @@ NO_LINK = ProbeResult(
 
 
 class Ran(NamedTuple):
-    status: Optional[int]  # None if the host went down
+    status: int | None  # None if the host went down
     out: str
     err: str
 

@@ -2,7 +2,7 @@
 
 import ipaddress
 from collections import Counter
-from functools import lru_cache
+from functools import cache
 from os.path import commonprefix
 
 
@@ -78,6 +78,6 @@ class Network:
         return max(own, key=lambda address: len(commonprefix([address, destination])), default="127.0.0.1")
 
 
-@lru_cache(maxsize=None)
+@cache
 def _is_in(address, subnet):
     return ipaddress.ip_address(address) in ipaddress.ip_network(subnet)

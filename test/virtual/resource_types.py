@@ -4,8 +4,9 @@
 commands of fake_commands.py. The other types can ask the kernel, and are models.
 """
 
+from collections.abc import Callable
 from dataclasses import replace
-from typing import Any, Callable, NamedTuple, Optional
+from typing import Any, NamedTuple
 
 from sundog._interfaces.resource_type import ResourceType, load_type, load_type_or_defaults
 from sundog.config.model import Group
@@ -63,14 +64,14 @@ class ModelledType(ResourceType):
         """Return the result of an operation of the real host that only calls an operation of the type."""
         return default
 
-    def check_activity(self) -> Optional[Activity]:
+    def check_activity(self) -> Activity | None:
         if not self._resource.is_active:
             return None
         is_adoptable = not load_type_or_defaults(self._config.type).IN_CONTRACT
         writes = self._config.type in ("zpool", "filesystem")
         return Activity(f"{self._config.name} is active", "stop it by hand", is_adoptable, writes)
 
-    def run_probe(self) -> Optional[bool]:
+    def run_probe(self) -> bool | None:
         return self._resource.is_whole
 
     def observe(self, group: Group, evidence: Any) -> Any:
@@ -110,10 +111,10 @@ class ShippedType(ModelledType):
     def call_host(self, operation: str, group: Group, default: Any = None) -> Any:
         return getattr(self._make_operations(), operation)(group, self._config)
 
-    def check_activity(self) -> Optional[Activity]:
+    def check_activity(self) -> Activity | None:
         return self._shipped.find_activity(aim_commands_at(self._resource, Host()), self._params, {})
 
-    def run_probe(self) -> Optional[bool]:
+    def run_probe(self) -> bool | None:
         return activity_checks.run_probe(aim_commands_at(self._resource, Host()).run, self._config)
 
     def observe(self, group: Group, evidence: Any) -> Any:

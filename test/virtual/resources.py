@@ -6,8 +6,9 @@ of a stop, the halt of their zone, or the end of the boot. SETUP also leaves som
 crontab, which only a stop removes. The product sees all this only through resource_types.py.
 """
 
+from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import Any, Callable, NamedTuple, Optional
+from typing import Any, NamedTuple
 
 from sundog._interfaces.resource_type import load_type_or_defaults
 from sundog.config.fields import Name, ZoneName
@@ -36,7 +37,7 @@ class Task(NamedTuple):
 
 class ZoneWithoutFile(NamedTuple):
     zone: ZoneName
-    config: Optional[Name] = None
+    config: Name | None = None
 
 
 class StepFault(NamedTuple):
@@ -58,7 +59,7 @@ class VirtualResource:
     machine: Any = field(repr=False)
     group: str
     name: str
-    config: Optional[Resource] = None  # from which its unit was last defined
+    config: Resource | None = None  # from which its unit was last defined
     start_s: float = 0.01
     stop_s: float = 0.01
     start_error: str = ""
@@ -157,7 +158,7 @@ class VirtualResource:
                 raise CommandStatus(f"the stop command timed out after {timeout_s:g} s")
             threads.sleep(_BLOCKED_POLL_S)
 
-    def wait_for_kill(self, timeout_s: Optional[float] = None) -> bool:
+    def wait_for_kill(self, timeout_s: float | None = None) -> bool:
         return self._killed.wait(timeout_s)
 
     def kill(self) -> None:

@@ -84,7 +84,7 @@ class VirtualSocket:
         if not self.inbox and self._timeout_s == 0:
             raise BlockingIOError
         if not self.changed.wait_for(lambda: self.inbox, self._timeout_s):
-            raise socket.timeout("timed out")
+            raise TimeoutError("timed out")
 
     def _find_listener(self, address):
         listener = self.network.bound.get((self.type, address))

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Mapping, Optional
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Any
 
 from sundog._plugin_type import PluginType
 from sundog.kinds import ALERTS
@@ -20,7 +21,7 @@ class AlertType(PluginType):
     # Sending
 
     #: The longest time that `send` may take, if that is not `sundog.alert.LONGEST_SEND_S`.
-    LONGEST_SEND_S: Optional[float] = None
+    LONGEST_SEND_S: float | None = None
     #: It gets the cluster's state instead of incidents.
     SHOWS_STATE: bool = False
 

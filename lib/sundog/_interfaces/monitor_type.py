@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Iterable, Optional
+from collections.abc import Iterable
+from typing import TYPE_CHECKING, Any
 
 from sundog._plugin_type import PluginType
 from sundog.kinds import MONITORS
@@ -69,13 +70,13 @@ class MonitorType(PluginType):
     # Configuration
 
     #: The type's own default of the key `every`.
-    EVERY_S: Optional[float] = None
+    EVERY_S: float | None = None
     #: Its default of `within`.
-    WITHIN_S: Optional[float] = None
+    WITHIN_S: float | None = None
     #: Its default of `start_wait`.
-    START_WAIT_S: Optional[float] = None
+    START_WAIT_S: float | None = None
     #: Its default of `recovery.restarts`.
-    RESTARTS: Optional[int] = None
+    RESTARTS: int | None = None
 
     def find_key_conflict(self, params: Any, zone: str) -> str:
         """Describe an invalid combination of keys, or return ""."""

@@ -5,7 +5,9 @@ SMF methods import this module at every start, so it imports little.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, AbstractSet, Any, Iterable, Mapping, Optional
+from collections.abc import Iterable, Mapping
+from collections.abc import Set as AbstractSet
+from typing import TYPE_CHECKING, Any
 
 from sundog import _refused_names
 from sundog._plugin_type import PluginType
@@ -80,7 +82,7 @@ class ResourceType(PluginType):
         """Start the resource on this host."""
         raise self._report_undefined("start")
 
-    def get_start_limit_s(self, params: Any) -> Optional[float]:
+    def get_start_limit_s(self, params: Any) -> float | None:
         """Return the longest time that the start method may take, or None if METHOD_TIMEOUTS_S applies."""
         return None
 
@@ -97,7 +99,7 @@ class ResourceType(PluginType):
         """Stop the resource on this host."""
         raise self._report_undefined("stop")
 
-    def get_stop_limit_s(self, params: Any) -> Optional[float]:
+    def get_stop_limit_s(self, params: Any) -> float | None:
         """Return the longest time that a successful stop takes, or None if the type does not know it."""
         return None
 
@@ -194,7 +196,7 @@ class ResourceType(PluginType):
         """Return whether the start is not meant to leave a process that SMF monitors."""
         return False
 
-    def get_host_service(self, params: Any) -> Optional[str]:
+    def get_host_service(self, params: Any) -> str | None:
         """Return the host's own SMF instance that contains the resource's processes.
 
         The result is "" for a service of a zone, and None if the resource is no service.
@@ -220,7 +222,7 @@ class ResourceType(PluginType):
         """Run a fallback health check, after `probe` had an unknown result. Call it only if the type defines it."""
         raise self._report_undefined("run_secondary_check")
 
-    def find_stopped_server(self, host: Host, params: Any) -> Optional[StoppedProcesses]:
+    def find_stopped_server(self, host: Host, params: Any) -> StoppedProcesses | None:
         """Return the stopped processes that keep the server from answering.
 
         It sends no request, because a `probe` may already be waiting for the server.
@@ -259,7 +261,7 @@ class ResourceType(PluginType):
     #: Its stop does not remove a copy that was created by hand.
     STOP_MAY_MISS_STRAYS: bool = False
 
-    def find_activity(self, host: Host, params: Any, known: Mapping[str, str]) -> Optional[Activity]:
+    def find_activity(self, host: Host, params: Any, known: Mapping[str, str]) -> Activity | None:
         """Return what is active of the resource on this host, or None. Call it only if the type defines it."""
         raise self._report_undefined("find_activity")
 
@@ -333,7 +335,7 @@ class ResourceType(PluginType):
         (platforms/_ratings.py).
         """
 
-    def check_live_change(self, before: Any, after: Any, known: Mapping[str, str]) -> Optional[Problem]:
+    def check_live_change(self, before: Any, after: Any, known: Mapping[str, str]) -> Problem | None:
         """Return why the live keys cannot change in this way now."""
         return None
 
@@ -345,11 +347,11 @@ class ResourceType(PluginType):
         """Return the data that this host lacks, and that one node of the group must have."""
         return []
 
-    def describe_leftovers(self, params: Any) -> Optional[Problem]:
+    def describe_leftovers(self, params: Any) -> Problem | None:
         """Return the state that remains when the resource leaves the configuration. `diff` and `apply` warn of it."""
         return None
 
-    def describe_released_resource(self, params: Any, name: str) -> Optional[str]:
+    def describe_released_resource(self, params: Any, name: str) -> str | None:
         """Return the note for the operator when the resource `name` has left the cluster while it runs.
 
         None stands for the usual note, that nothing starts the resource at boot.

@@ -7,7 +7,8 @@ A message is about an incident or a health problem. `key`, `resolved`, `level` a
 both.
 """
 
-from typing import Any, Mapping, NamedTuple, Optional
+from collections.abc import Mapping
+from typing import Any, NamedTuple
 
 from sundog._interfaces.alert_type import load_alert_type
 from sundog.errors import SundogError
@@ -73,7 +74,7 @@ class Message(NamedTuple):
         return PING in self.kinds
 
     @property
-    def problem(self) -> Optional[Mapping[str, Any]]:
+    def problem(self) -> Mapping[str, Any] | None:
         """The problem as `sundog status --json` has it; None for an incident. `facts` has the same keys for both."""
         return self.facts.get("problem")
 

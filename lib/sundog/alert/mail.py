@@ -2,8 +2,9 @@
 
 import contextlib
 import os
+from collections.abc import Mapping, Sequence
 from functools import partial
-from typing import TYPE_CHECKING, Annotated, Any, Mapping, NamedTuple, Optional, Sequence
+from typing import TYPE_CHECKING, Annotated, Any, NamedTuple
 
 from sundog.alert import Deferred, Message, Partly, Refused
 from sundog.alert.parts.tls import Certificate, context, reason
@@ -80,23 +81,23 @@ class SendmailPath(AbsPath):
 class Params(NamedTuple):
     to: Annotated[tuple[Recipient, ...], "the recipients"]
     server: Annotated[ServerHost, "the mail server"] = ServerHost("localhost")
-    port: Annotated[Optional[Port], "its TCP port", "25; 465 with `tls: direct`, 587 with `user`"] = None
+    port: Annotated[Port | None, "its TCP port", "25; 465 with `tls: direct`, 587 with `user`"] = None
     tls: Annotated[
-        Optional[MailTls],
+        MailTls | None,
         "use TLS from the start (`direct`) or after the greeting (`starttls`)",
         "`direct` at port 465; `starttls` with `user`; otherwise if the server offers it, without verifying the "
         "certificate",
     ] = None
     certificate: Annotated[Certificate, "the certificate to trust"] = Certificate("trusted")
-    user: Annotated[Optional[Field], "the login name", "no login"] = None
-    password_file: Annotated[Optional[PasswordFile], "a file with that user's password", "none"] = None
+    user: Annotated[Field | None, "the login name", "no login"] = None
+    password_file: Annotated[PasswordFile | None, "a file with that user's password", "none"] = None
     sender: Annotated[
-        Optional[Recipient], "the sender's address", "`user` if that is an address, else `sundog@` and the host's name"
+        Recipient | None, "the sender's address", "`user` if that is an address, else `sundog@` and the host's name"
     ] = None
     helo: Annotated[
-        Optional[DomainName], "the name in the SMTP greeting", "the host's name if it has a domain, else its address"
+        DomainName | None, "the name in the SMTP greeting", "the host's name if it has a domain, else its address"
     ] = None
-    sendmail: Annotated[Optional[SendmailPath], "a sendmail command to use instead of a server", "SMTP is used"] = None
+    sendmail: Annotated[SendmailPath | None, "a sendmail command to use instead of a server", "SMTP is used"] = None
 
 
 def find_key_conflict(keys: Mapping[str, Any]) -> str:

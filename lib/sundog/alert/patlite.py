@@ -1,6 +1,6 @@
 """patlite: a PATLITE signal tower shows the state of the cluster, set by a PNS command over TCP or by HTTP."""
 
-from typing import Annotated, Any, NamedTuple, Optional
+from typing import Annotated, Any, NamedTuple
 
 from sundog.alert import ANSWER_S, Message
 from sundog.config.fields import Word
@@ -48,7 +48,7 @@ class Buzzer(Word):
 class Params(NamedTuple):
     server: Annotated[ServerHost, "the signal tower"]
     protocol: Annotated[Protocol, "the protocol that controls it"] = Protocol("pns")
-    port: Annotated[Optional[Port], "its TCP port", "10000; 80 with `http`"] = None
+    port: Annotated[Port | None, "its TCP port", "10000; 80 with `http`"] = None
     model: Annotated[Model, "its series, for `pns`"] = Model("nh")
     down: Annotated[Lamp, "flashes while a group is down"] = Lamp("red")
     degraded: Annotated[Lamp, "is lit while all groups are available but the cluster is degraded"] = Lamp("amber")

@@ -4,7 +4,8 @@ import contextlib
 import importlib
 import os
 import time
-from typing import Annotated, Any, Iterator, Mapping, NamedTuple, Optional
+from collections.abc import Iterator, Mapping
+from typing import Annotated, Any, NamedTuple
 
 from sundog.alert import Message
 from sundog.config.fields import Field, Word
@@ -75,14 +76,14 @@ class Params(NamedTuple):
     port: Annotated[Port, "its UDP port"] = Port("162")
     kind: Annotated[Kind, "`inform` is acknowledged, a `trap` may be lost"] = Kind("inform")
     mib: Annotated[Mib, "the MIB that names the notification"] = Mib("syslog")
-    community_file: Annotated[Optional[PasswordFile], "v2c: a file with the community", "the community `public`"] = None
-    user: Annotated[Optional[UserName], "v3: the user", "v2c is used"] = None
+    community_file: Annotated[PasswordFile | None, "v2c: a file with the community", "the community `public`"] = None
+    user: Annotated[UserName | None, "v3: the user", "v2c is used"] = None
     auth: Annotated[Hash, "v3: the hash of the authentication"] = Hash("sha256")
-    password_file: Annotated[Optional[PasswordFile], "v3: a file with the authentication password", "none"] = None
-    privacy_file: Annotated[Optional[PasswordFile], "v3: a file with the password for AES-128", "not encrypted"] = None
-    engine: Annotated[
-        Optional[Engine], "v3 traps: one engine ID for the cluster, or one for each node", "`cluster`"
-    ] = None
+    password_file: Annotated[PasswordFile | None, "v3: a file with the authentication password", "none"] = None
+    privacy_file: Annotated[PasswordFile | None, "v3: a file with the password for AES-128", "not encrypted"] = None
+    engine: Annotated[Engine | None, "v3 traps: one engine ID for the cluster, or one for each node", "`cluster`"] = (
+        None
+    )
 
 
 def find_key_conflict(keys: Mapping[str, Any]) -> str:

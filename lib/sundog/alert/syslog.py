@@ -12,7 +12,8 @@ import contextlib
 import syslog
 import threading
 from collections import deque
-from typing import Annotated, Callable, Mapping, NamedTuple, Union
+from collections.abc import Callable, Mapping
+from typing import Annotated, NamedTuple
 
 from sundog.alert import Message
 from sundog.config.fields import Word
@@ -61,7 +62,7 @@ class Syslog:
         syslog.openlog("sundog", 0, syslog.LOG_DAEMON)
         self._start_thread()
 
-    def take(self, entry: Mapping[str, Union[str, float]]) -> None:
+    def take(self, entry: Mapping[str, str | float]) -> None:
         """Queue an entry, and return at once."""
         text = f"{entry['code']} {entry['text']}"
         # An undecodable byte, perhaps from a file name, would raise an error in syslog().

@@ -3,7 +3,8 @@
 import json
 import re
 import time
-from typing import TYPE_CHECKING, Annotated, Any, Mapping, NamedTuple, Optional
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Annotated, Any, NamedTuple
 
 from sundog.alert import Message, Refused, RetryLater
 from sundog.alert.parts.tls import Certificate
@@ -49,14 +50,14 @@ class Params(NamedTuple):
     url: Annotated[SecretUrl, "the receiver"]
     certificate: Annotated[Certificate, "the certificate to trust"] = Certificate("trusted")
     token_file: Annotated[
-        Optional[PasswordFile],
+        PasswordFile | None,
         "a file with a token for `Authorization: Bearer`; with `format: pagerduty`, with the routing key",
         "none",
     ] = None
-    format: Annotated[Optional[Format], "the service that receives it", "Sundog's own JSON"] = None
-    proxy: Annotated[Optional[ProxyUrl], "an HTTP proxy", "a direct connection"] = None
-    proxy_user: Annotated[Optional[Field], "the user for the proxy's Basic login", "no login"] = None
-    proxy_password_file: Annotated[Optional[PasswordFile], "a file with that user's password", "none"] = None
+    format: Annotated[Format | None, "the service that receives it", "Sundog's own JSON"] = None
+    proxy: Annotated[ProxyUrl | None, "an HTTP proxy", "a direct connection"] = None
+    proxy_user: Annotated[Field | None, "the user for the proxy's Basic login", "no login"] = None
+    proxy_password_file: Annotated[PasswordFile | None, "a file with that user's password", "none"] = None
 
 
 def find_key_conflict(keys: Mapping[str, Any]) -> str:

@@ -3,7 +3,8 @@
 Only the history decides which losses are flaps, so all nodes agree, whichever messages they have sent.
 """
 
-from typing import Any, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
 
 from sundog.health.problem import Problem
 from sundog.incident.entry_fields import entry_check_result

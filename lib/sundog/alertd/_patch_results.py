@@ -1,7 +1,8 @@
 """Sends the result of each patch run that is complete. A run that has stopped is the problem `patch-failed`."""
 
 import os
-from typing import Any, Iterator, Mapping
+from collections.abc import Iterator, Mapping
+from typing import Any
 
 from sundog.alertd.messages import DueMessage, patch_message
 from sundog.alertd.state_files import read_object, write_object

@@ -5,7 +5,8 @@ or has just moved. Times are on the steady clock.
 """
 
 import math
-from typing import Any, Mapping
+from collections.abc import Mapping
+from typing import Any
 
 from sundog.health.problem_codes import list_disk_failures
 

@@ -1,7 +1,7 @@
 """Shortens the text of a message to one screen. The incident or the status has the rest. Pure."""
 
 import math
-from typing import Sequence
+from collections.abc import Sequence
 
 from sundog.text import shorten
 

@@ -3,8 +3,9 @@
 import contextlib
 import os
 import time
+from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
-from typing import Any, Mapping, Optional
+from typing import Any
 
 from sundog import alert, platforms
 from sundog._interfaces.alert_type import load_alert_type
@@ -63,7 +64,7 @@ def send_cluster_tests(cluster: Cluster, file: str, wanted: str, folder: str, co
         return with_senders(list(pool.map(send_test, selected)), senders.result())
 
 
-def _fetch_alertd_states(control: str) -> Optional[Mapping[str, str]]:
+def _fetch_alertd_states(control: str) -> Mapping[str, str] | None:
     """Return the state of each node's alertd, or None if no coordinator responds."""
     try:
         return dict(Control(control, message_ids=True).ask(op="alerts", fresh=True).get("senders", {}))
@@ -71,7 +72,7 @@ def _fetch_alertd_states(control: str) -> Optional[Mapping[str, str]]:
         return None
 
 
-def with_senders(results: list[dict[str, Any]], senders: Optional[Mapping[str, str]]) -> dict[str, Any]:
+def with_senders(results: list[dict[str, Any]], senders: Mapping[str, str] | None) -> dict[str, Any]:
     """Combine the test results with the state of each node's alertd.
 
     The command sends a test itself, so the test passes only if an alertd would send a real alert too.

@@ -6,7 +6,7 @@ host was off is not counted, so a limit may last longer by that time, but never 
 
 import os
 import time
-from typing import Callable, Optional
+from collections.abc import Callable
 
 from sundog.alertd.state_files import parse_rows, read_object, write_object
 
@@ -27,7 +27,7 @@ class SteadyClock:
         elapsed_s = present - previous if present >= previous else present
         self._offset = saved.get("steady", 0.0) + elapsed_s - present
         self._saved_at = float("-inf")
-        self.last_wall: Optional[float] = saved.get("wall")
+        self.last_wall: float | None = saved.get("wall")
 
     def now(self) -> float:
         return self._monotonic() + self._offset

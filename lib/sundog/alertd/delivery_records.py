@@ -5,7 +5,8 @@ than the last delivery that its sender knew.
 """
 
 import os
-from typing import Any, Collection, NamedTuple, Optional
+from collections.abc import Collection
+from typing import Any, NamedTuple
 
 from sundog.alert import Message
 from sundog.alertd.state_files import parse_rows, read_object, write_object
@@ -30,7 +31,7 @@ class Deliveries:
         self.records = _parse(read_object(self._path))
         self._is_saved = True
 
-    def last(self, alert: str, key: str) -> Optional[Delivery]:
+    def last(self, alert: str, key: str) -> Delivery | None:
         return self.records.get(alert, {}).get(key)
 
     def serial(self, alert: str, key: str) -> int:

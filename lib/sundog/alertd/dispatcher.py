@@ -5,7 +5,8 @@ import json
 import os
 import threading
 import time
-from typing import Any, Callable, Mapping, Optional, Protocol, Union
+from collections.abc import Callable, Mapping
+from typing import Any, Protocol
 
 from sundog.alert import PING, Message
 from sundog.alertd._flapping_nodes import FlappingNodes
@@ -54,7 +55,7 @@ class AlertDispatcher:
     def __init__(
         self,
         var: str,
-        cluster: Callable[[], Optional[Cluster]],
+        cluster: Callable[[], Cluster | None],
         coordinator: Coordinator,
         wall: Callable[[], float] = time.time,
         monotonic: Callable[[], float] = time.monotonic,
@@ -143,7 +144,7 @@ class AlertDispatcher:
             self._save(cluster, self._wall())
         self._report()
 
-    def _senders(self) -> dict[str, Union[AlertChannel, PeriodicAlert]]:
+    def _senders(self) -> dict[str, AlertChannel | PeriodicAlert]:
         return {**self._channels, **self._periodic_alerts}
 
     def _configure(self, cluster: Cluster) -> None:
@@ -177,7 +178,7 @@ class AlertDispatcher:
             if item.alert not in queued:
                 self.queue.drop(item)
 
-    def _read_status(self, cluster: Cluster) -> Optional[Mapping[str, Any]]:
+    def _read_status(self, cluster: Cluster) -> Mapping[str, Any] | None:
         """Pass the present states of the groups on. Return the status, or None if the coordinator does not answer."""
         status = self._ask(op="status").get("status")
         groups = GroupStates(status, list(cluster.groups))
@@ -244,7 +245,7 @@ class AlertDispatcher:
         for channel in self._channels.values():
             channel.drop_delivered(states, self._notes.late, legacy_receipts, now)
 
-    def _send_periodic(self, cluster: Cluster, status: Optional[Mapping[str, Any]], wall: float) -> None:
+    def _send_periodic(self, cluster: Cluster, status: Mapping[str, Any] | None, wall: float) -> None:
         """Set the lights and send the pings, unless a node ahead does."""
         now = self._clock.now()
         is_settled = status is not None and self._duty.is_settled(now)
@@ -261,7 +262,7 @@ class AlertDispatcher:
 
     def _periodic_message(
         self, config: Alert, cluster: Cluster, status: Mapping[str, Any], wall: float
-    ) -> Optional[Message]:
+    ) -> Message | None:
         if not config.ping_s:
             return build_state_message(cluster.name, self._notes.unresolved, status, config.groups)
         failing = [not channel.can_reach_anyone(self._clock.now()) for channel in self._channels.values()]

@@ -1,7 +1,8 @@
 """Sends each failover once, for a cluster of another manager. The incidents of such a cluster raise no alerts."""
 
 import os
-from typing import Any, Iterator, Mapping, Optional
+from collections.abc import Iterator, Mapping
+from typing import Any
 
 from sundog.alertd.messages import DueMessage, failover_message
 from sundog.alertd.recorded_downtime import RecordedDowntime
@@ -19,7 +20,7 @@ class FailoverTracker:
         self._saved = dict(self._seen)
 
     def due(
-        self, cluster: str, status: Mapping[str, Any], recorded: Optional[RecordedDowntime] = None
+        self, cluster: str, status: Mapping[str, Any], recorded: RecordedDowntime | None = None
     ) -> Iterator[DueMessage]:
         for name, group in status.get("groups", {}).items():
             failover = group.get("last_failover")

@@ -1,6 +1,7 @@
 """Compares messages with the service states in the status, so that none announces a recovery too early. Pure."""
 
-from typing import Any, Collection, Mapping, Optional, Sequence
+from collections.abc import Collection, Mapping, Sequence
+from typing import Any
 
 from sundog import alert
 from sundog.alert import Message
@@ -22,7 +23,7 @@ _UNANSWERED: Service = {"state": "unknown", "reason": "the coordinator does not 
 class GroupStates:
     """The `service` of each group. `status` is None if the coordinator does not answer: all `groups` are unknown."""
 
-    def __init__(self, status: Optional[Mapping[str, Any]], groups: Sequence[str] = ()) -> None:
+    def __init__(self, status: Mapping[str, Any] | None, groups: Sequence[str] = ()) -> None:
         if status is None:
             services = dict.fromkeys(groups, _UNANSWERED)
         else:

@@ -1,6 +1,6 @@
 """Reads the incidents that may need a message: the open ones, the recent ones, and those with an open alert."""
 
-from typing import Collection, Optional
+from collections.abc import Collection
 
 from sundog.incident.correlate import build_incidents
 from sundog.incident.history_files import read_history
@@ -16,7 +16,7 @@ class IncidentReader:
         self._previous: dict[str, Incident] = {}
         self._vanished: set[str] = set()
 
-    def read(self, wall: float, wanted: Collection[str]) -> tuple[list[Incident], Optional[ClusterClockReading]]:
+    def read(self, wall: float, wanted: Collection[str]) -> tuple[list[Incident], ClusterClockReading | None]:
         """Return the incidents and the cluster's clock. Raises SundogError.
 
         The incidents in `wanted` stay when the checkpoint passes them, as the first one of a flapping group must. If

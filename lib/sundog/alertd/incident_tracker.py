@@ -10,8 +10,9 @@ only to skip old history when alertd starts.
 import json
 import math
 import os
+from collections.abc import Iterator, Mapping, Sequence
 from itertools import takewhile
-from typing import Any, Iterator, Mapping, NamedTuple, Optional, Sequence
+from typing import Any, NamedTuple
 
 from sundog.alertd._flapping_nodes import FLAP_QUIET_S, FLAPS, FLAPS_WITHIN_S, FlappingNodes
 from sundog.alertd.delivery_records import Deliveries
@@ -55,9 +56,9 @@ class IncidentRecord(NamedTuple):
     at: float  # when that was, or when the incident was first seen
     messages: int = 0  # the number of messages so far
     # While its alert is open: the fields of `_summary`, and the keys "advised" and "fault".
-    opened: Optional[Mapping[str, Any]] = None
-    only: Optional[list[str]] = None  # the alerts that the next message is for; None: all
-    failures: Optional[int] = None  # how many different failures `state` has; None in an earlier version's record
+    opened: Mapping[str, Any] | None = None
+    only: list[str] | None = None  # the alerts that the next message is for; None: all
+    failures: int | None = None  # how many different failures `state` has; None in an earlier version's record
     down: Sequence[str] = ()  # the groups that the last message reported as down
     relapses: int = 0  # the further outages that `state` has
     omitted: int = 0  # the unsent repetitions after it that are no longer followed
@@ -66,7 +67,7 @@ class IncidentRecord(NamedTuple):
 class CurrentTime(NamedTuple):
     """The clock readings from which the age of an entry is computed."""
 
-    reading: Optional[ClusterClockReading]  # of the cluster's monotonic clock
+    reading: ClusterClockReading | None  # of the cluster's monotonic clock
     walls: tuple[float, ...]  # the wall clock now and in the previous pass, because it may have been set since
 
     def is_old(self, incident: Incident) -> bool:
@@ -82,7 +83,7 @@ class IncidentTracker:
     `states` has the current state of each incident, and `late` the incidents that this node learned of only afterwards.
     """
 
-    def __init__(self, folder: str, now: float, wall: float, flapping: Optional[FlappingNodes] = None) -> None:
+    def __init__(self, folder: str, now: float, wall: float, flapping: FlappingNodes | None = None) -> None:
         self._flapping = flapping or FlappingNodes()
         self._path = os.path.join(folder, FILE)
         self._notes = parse_rows(read_object(self._path), lambda row: _parse(row, now))

@@ -5,7 +5,8 @@ sent it.
 """
 
 import os
-from typing import Any, Iterable, Optional
+from collections.abc import Iterable
+from typing import Any
 
 from sundog.alertd.queue import AlertQueue
 from sundog.alertd.state_files import MALFORMED, read_object, write_object
@@ -38,7 +39,7 @@ class Receipts:
             self._saved = dict(self._receipts)
 
 
-def delivered_state(receipts: ReceiptTable, incident: str, alert: str) -> Optional[str]:
+def delivered_state(receipts: ReceiptTable, incident: str, alert: str) -> str | None:
     """Return the state of the incident that another node has delivered through this alert, if any."""
     from sundog.alertd.messages import digest  # alertd has loaded it; the coordinator only reads receipts
 

@@ -6,7 +6,8 @@ The process exits when no alert is configured, or when the monitord that started
 import contextlib
 import os
 import sys
-from typing import Any, Callable, Optional
+from collections.abc import Callable
+from typing import Any
 
 from sundog import _incident_imports, alert, platforms, runtime
 from sundog.alertd.dispatcher import AlertDispatcher
@@ -34,9 +35,9 @@ class ActiveConfigReader:
         self._path = path
         self._only_alert_settings = only_alert_settings
         self._seen: list[Any] = []
-        self._cluster: Optional[Cluster] = None
+        self._cluster: Cluster | None = None
 
-    def __call__(self) -> Optional[Cluster]:
+    def __call__(self) -> Cluster | None:
         try:
             file_status = os.stat(self._path)
             signature = [file_status.st_mtime_ns, file_status.st_ino, file_status.st_size]
@@ -48,7 +49,7 @@ class ActiveConfigReader:
             pass  # The file is being replaced.
         return self._cluster
 
-    def _parse(self, text: str) -> Optional[Cluster]:
+    def _parse(self, text: str) -> Cluster | None:
         if self._only_alert_settings:
             return parse_alert_settings(text, self._path, self._cluster)
         from sundog.config.load import validate_file
@@ -62,7 +63,7 @@ def run_alertd(
     config: str = "/etc/sundog/cluster.yaml",
     control: str = CONTROL,
     gives_signs: bool = False,
-    read_config: Optional[Callable[[], Optional[Cluster]]] = None,
+    read_config: Callable[[], Cluster | None] | None = None,
 ) -> None:
     """Send alerts. `read_config` returns the configuration, if `config` is not a cluster.yaml."""
     parent = os.getppid()

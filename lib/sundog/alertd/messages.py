@@ -1,7 +1,8 @@
 """Builds the messages about incidents and problems, and decides which alerts get them. Pure."""
 
 import hashlib
-from typing import Any, Mapping, NamedTuple, Optional, Sequence
+from collections.abc import Mapping, Sequence
+from typing import Any, NamedTuple
 
 from sundog import alert
 from sundog.alert import Message
@@ -27,7 +28,7 @@ class DueMessage(NamedTuple):
 
     message: Message
     state: str
-    only: Optional[Sequence[str]] = None  # the alerts that may get it; None: all
+    only: Sequence[str] | None = None  # the alerts that may get it; None: all
     news: str = ""  # the incident's signature, for nodes of an earlier version (legacy_receipts.py)
 
 
@@ -133,7 +134,7 @@ def closing_message(cluster: str, incident: str, number: int, opened: Mapping[st
 
 
 def failover_message(
-    cluster: str, group: str, failover: Mapping[str, Any], downtime: Optional[Downtime] = None
+    cluster: str, group: str, failover: Mapping[str, Any], downtime: Downtime | None = None
 ) -> Message:
     """Build the only message about the `last_failover` of a group in the status."""
     time = failover["time"]
@@ -177,9 +178,9 @@ def patch_message(cluster: str, run: Mapping[str, Any]) -> Message:
 def problem_message(
     cluster: str,
     problem: Mapping[str, Any],
-    ended: Optional[float] = None,
+    ended: float | None = None,
     follow_ups: int = 0,
-    downtime: Optional[Downtime] = None,
+    downtime: Downtime | None = None,
 ) -> Message:
     """Build the message about a problem. `ended` is the wall-clock time of its resolution, or None while it lasts.
 
@@ -277,7 +278,7 @@ def is_wanted_by(config: Alert, message: Message) -> bool:
     return wanted and (not config.groups or not set(message.groups).isdisjoint(config.groups))
 
 
-def _plain_facts(name: str, headline: str, began: float, ended: Optional[float]) -> dict[str, Any]:
+def _plain_facts(name: str, headline: str, began: float, ended: float | None) -> dict[str, Any]:
     """Return the fields of an empty incident, so that a receiver can parse every message in the same way."""
     end = "" if ended is None else format_timestamp(ended)
     incident = Incident(

@@ -1,6 +1,6 @@
 """Alerts that are sent periodically and never queued: the cluster's state for a signal tower, or a ping."""
 
-from typing import Any, Optional
+from typing import Any
 
 from sundog.alert import Message
 from sundog.alertd.sender_thread import SenderThread, log_line, retry_delay
@@ -14,7 +14,7 @@ class PeriodicAlert:
     def __init__(self, config: Alert, outlet: SenderThread) -> None:
         self.alert = config
         self.outlet = outlet
-        self._message: Optional[Message] = None
+        self._message: Message | None = None
         self._is_state_unknown = False
         self._last_severity = ""  # the severity at the last turn
         self._next_at = self._retry_at = float("-inf")
@@ -31,7 +31,7 @@ class PeriodicAlert:
             self._next_at = float("-inf")
             self._retry_at = float("-inf")
 
-    def update(self, message: Optional[Message], now: float, is_blind: bool = False) -> None:
+    def update(self, message: Message | None, now: float, is_blind: bool = False) -> None:
         """Set the message that this node would send now, or None if it cannot send, and collect the results of past
         attempts.
 

@@ -3,7 +3,8 @@
 import math
 import os
 from collections import Counter
-from typing import Any, Collection, Iterator, Mapping, NamedTuple, Optional, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from typing import Any, NamedTuple
 
 from sundog.alert import DEGRADED, problem_key
 from sundog.alertd._flapping_nodes import FLAPS_WITHIN_S, FlappingNodes
@@ -75,7 +76,7 @@ class OpenProblem(NamedTuple):
 
 
 class ProblemTracker:
-    def __init__(self, folder: str, flapping: Optional[FlappingNodes] = None) -> None:
+    def __init__(self, folder: str, flapping: FlappingNodes | None = None) -> None:
         self._flapping = flapping or FlappingNodes()
         self._leaderless_at = float("-inf")  # when this node last had no leader
         self.is_over: dict[str, bool] = {}  # True if an open problem is gone, False if one is not reported yet
@@ -104,7 +105,7 @@ class ProblemTracker:
         unresolved: Sequence[Incident],
         now: float,
         wall: float,
-        recorded: Optional[RecordedDowntime] = None,
+        recorded: RecordedDowntime | None = None,
         advised: Collection[str] = (),
     ) -> list[DueMessage]:
         """Return the messages that are due. `advised` has the root causes whose next step an incident reports.
@@ -233,7 +234,7 @@ class ProblemTracker:
             yield self._report_again(cluster, problem)
 
     def _resolve(
-        self, cluster: Cluster, now: float, wall: float, recorded: Optional[RecordedDowntime]
+        self, cluster: Cluster, now: float, wall: float, recorded: RecordedDowntime | None
     ) -> Iterator[DueMessage]:
         self._flaps = {key: flaps for key, flaps in self._flaps.items() if now - flaps[1] < FLAPS_WITHIN_S}
         for key, since in list(self._gone_since.items()):
@@ -433,7 +434,7 @@ def _summaries(cluster: Cluster, opened: Mapping[str, OpenProblem]) -> Iterator[
         }
 
 
-def _audience(cluster: Cluster, opened: OpenProblem) -> Optional[list[str]]:
+def _audience(cluster: Cluster, opened: OpenProblem) -> list[str] | None:
     """Return the alerts that get the problem, or None for all. A consequence goes to those that may miss its cause."""
     if _is_folded(opened.problem) and not opened.summarised:
         alerts = cluster.alerts.items()

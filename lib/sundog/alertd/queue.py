@@ -7,8 +7,9 @@ The files are read once. A message describes its incident or problem completely,
 import contextlib
 import os
 import re
+from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Any, Mapping, Optional
+from typing import Any
 
 from sundog import runtime
 from sundog.alert import STATE, Message
@@ -77,7 +78,7 @@ class AlertQueue:
 
     def put(
         self, alert: str, message: Message, now: float, wall: float, state: str = "", serial: int = 0
-    ) -> Optional[QueuedMessage]:
+    ) -> QueuedMessage | None:
         """Queue a message. Return the item that had to make room for it, if the queue was full."""
         self._last_number += 1
         path = os.path.join(self._folder, f"{self._last_number:08}-{alert}.json")
@@ -89,7 +90,7 @@ class AlertQueue:
         self._unwritten[path] = item
         return self._add(item)
 
-    def _add(self, item: QueuedMessage) -> Optional[QueuedMessage]:
+    def _add(self, item: QueuedMessage) -> QueuedMessage | None:
         replaced = self.find(item.alert, item.message.key)
         if replaced is not None:
             self.drop(replaced)
@@ -101,7 +102,7 @@ class AlertQueue:
         items[item.message.key] = item
         return evicted
 
-    def find(self, alert: str, key: str) -> Optional[QueuedMessage]:
+    def find(self, alert: str, key: str) -> QueuedMessage | None:
         return self._items.get(alert, {}).get(key)
 
     def items(self, alert: str = "") -> list[QueuedMessage]:

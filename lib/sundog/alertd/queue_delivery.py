@@ -1,7 +1,8 @@
 """Delivers the queued messages of one alert: in order, within its rate limit, and when it is this node's turn."""
 
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
-from typing import Any, Callable, Collection, Mapping, Optional
+from typing import Any
 
 from sundog import alert
 from sundog._interfaces.alert_type import load_alert_type
@@ -36,7 +37,7 @@ _REPEAT_S = 60.0
 class _Progress:
     """This process's delivery attempts for one item."""
 
-    free_since: Optional[float] = None  # None while the rate limit holds the item, or it is premature
+    free_since: float | None = None  # None while the rate limit holds the item, or it is premature
     failures: int = 0
     retry_at: float = 0.0
     others_were_accepted: bool = False

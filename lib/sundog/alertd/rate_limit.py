@@ -6,7 +6,7 @@ alertd/incident_tracker.py keeps the alert of a flapping group open instead.
 """
 
 import os
-from typing import Any, NamedTuple, Optional
+from typing import Any, NamedTuple
 
 from sundog.alert import Message
 from sundog.alertd.state_files import parse_rows, read_object, write_object
@@ -64,7 +64,7 @@ class RepeatLimiter:
             self._sent[_repeat_key(message)] = SentRecord(until, 0, "", about, deliveries)
         self._is_saved = False
 
-    def _same(self, message: Message) -> Optional[SentRecord]:
+    def _same(self, message: Message) -> SentRecord | None:
         return None if message.problem else self._sent.get(_repeat_key(message))
 
     def save(self) -> None:

@@ -1,7 +1,8 @@
 """Finds the downtime for the alerts of another manager's cluster, whose incidents raise no alerts themselves."""
 
+from collections.abc import Mapping, Sequence
 from functools import cached_property
-from typing import Any, Mapping, NamedTuple, Optional, Sequence
+from typing import Any, NamedTuple
 
 from sundog.errors import SundogError
 from sundog.incident.outage_record import Outage
@@ -14,7 +15,7 @@ _SAME_READING_S = 1.0
 
 
 class Downtime(NamedTuple):
-    away_s: Optional[float]  # None if the agent saw none of it
+    away_s: float | None  # None if the agent saw none of it
     at_least: bool
 
     def describe(self) -> str:
@@ -31,11 +32,11 @@ class RecordedDowntime:
         self._folder = folder
         self._now = now
 
-    def of_failover(self, group: str, failover: Mapping[str, Any]) -> Optional[Downtime]:
+    def of_failover(self, group: str, failover: Mapping[str, Any]) -> Downtime | None:
         found = self._ended_between(group, failover["time"] - _SAME_READING_S, failover["time"] + _SAME_READING_S)
         return _add_up([outage for outage in found if outage.source != outage.target == failover["target"]][-1:])
 
-    def of_problem(self, problem: Mapping[str, Any]) -> Optional[Downtime]:
+    def of_problem(self, problem: Mapping[str, Any]) -> Downtime | None:
         if problem["severity"] != "critical" or not problem.get("group"):
             return None
         return _add_up(self._ended_between(problem["group"], problem["since"], self._now))
@@ -55,7 +56,7 @@ class RecordedDowntime:
             return []  # The alert matters more than its figure.
 
 
-def _add_up(outages: Sequence[Outage]) -> Optional[Downtime]:
+def _add_up(outages: Sequence[Outage]) -> Downtime | None:
     if not outages:
         return None
     known = [outage.known_s for outage in outages if outage.known_s is not None]

@@ -8,7 +8,8 @@ claim. A claim counts only while its node's reports are fresh. If a node cannot 
 A message about an outage is urgent: it had better arrive twice than late.
 """
 
-from typing import Any, Mapping, NamedTuple, Optional
+from collections.abc import Mapping
+from typing import Any, NamedTuple
 
 from sundog.alertd import status_report
 
@@ -30,7 +31,7 @@ _WATCHED = 4
 class PeerReport(NamedTuple):
     """`report` is None if the node did not answer, or runs an earlier version."""
 
-    report: Optional[Mapping[str, Any]]
+    report: Mapping[str, Any] | None
     asked_at: float
     is_older: bool = False
 

@@ -2,7 +2,8 @@
 
 import threading
 from collections import deque
-from typing import Callable, NamedTuple, Optional, Sequence
+from collections.abc import Callable, Sequence
+from typing import NamedTuple
 
 from sundog import alert, runtime
 from sundog.alert import Message
@@ -70,12 +71,12 @@ class SenderThread:
     def __init__(self, clock: Callable[[], float], wake: Callable[[], None]) -> None:
         self._clock = clock
         self._wake = wake
-        self._thread: Optional[threading.Thread] = None
+        self._thread: threading.Thread | None = None
         self._outcomes: deque[SendResult] = deque()
         self._attempt_at = 0.0
         self._is_done = True
 
-    def start(self, config: Alert, messages: Sequence[Message], fallback: Optional[Message] = None) -> None:
+    def start(self, config: Alert, messages: Sequence[Message], fallback: Message | None = None) -> None:
         """Send in order until one fails. `fallback` is tried if the first fails."""
         self._attempt_at = self._clock()
         self._is_done = False
@@ -86,7 +87,7 @@ class SenderThread:
             self._is_done = True
             self._outcomes.append(SendResult(messages[0], str(NoThread(error))))
 
-    def _send(self, config: Alert, messages: Sequence[Message], fallback: Optional[Message]) -> None:
+    def _send(self, config: Alert, messages: Sequence[Message], fallback: Message | None) -> None:
         ends_at = self._clock() + _BATCH_S
         try:
             for message in messages:

@@ -3,8 +3,6 @@
 The coordinator has validated the file. To do that again, alertd would have to load every section and every type.
 """
 
-from typing import Optional
-
 from yaml.nodes import MappingNode, Node, SequenceNode
 
 from sundog.config.fields import Name
@@ -17,7 +15,7 @@ from sundog.config.yaml_parser import compose
 from sundog.kinds import ALERTS
 
 
-def parse_alert_settings(text: str, file_name: str, previous: Optional[Cluster] = None) -> Optional[Cluster]:
+def parse_alert_settings(text: str, file_name: str, previous: Cluster | None = None) -> Cluster | None:
     """Return a cluster that has only its name, its alerts and the nodes of its groups; None if those are invalid.
 
     The result is `previous` if the text cannot be parsed at all. No coordinator has accepted such a file.
@@ -49,7 +47,7 @@ def parse_alert_settings(text: str, file_name: str, previous: Optional[Cluster] 
     return Cluster(name, "", {}, {}, groups, alerts=alerts.build(top.record("alerts")))
 
 
-def _entries(mapping: Optional[Node]) -> dict[str, Node]:
+def _entries(mapping: Node | None) -> dict[str, Node]:
     return {str(key.value): value for key, value in mapping.value} if isinstance(mapping, MappingNode) else {}
 
 

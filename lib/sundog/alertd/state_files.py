@@ -1,7 +1,8 @@
 """The JSON files in which alertd keeps its state. Neither a damaged file nor a full disk may stop an alert."""
 
 import json
-from typing import Any, Callable, TypeVar
+from collections.abc import Callable
+from typing import Any
 
 from sundog.atomic_files import write_atomically
 
@@ -9,8 +10,6 @@ from sundog.atomic_files import write_atomically
 LARGEST = 16 << 20
 #: The exceptions that parsing raises for JSON of the wrong shape.
 MALFORMED = (ValueError, TypeError, LookupError, AttributeError, OverflowError, RecursionError)
-
-Row = TypeVar("Row")
 
 
 def read_object(path: str) -> dict[str, Any]:
@@ -27,7 +26,7 @@ def _refuse_constant(name: str) -> float:
     raise ValueError(f"{name} is not a number")
 
 
-def parse_rows(rows: Any, parse: Callable[[Any], Row]) -> dict[str, Row]:
+def parse_rows[Row](rows: Any, parse: Callable[[Any], Row]) -> dict[str, Row]:
     """Parse each value of a JSON object, and leave out those that are malformed."""
     parsed = {}
     for name, row in rows.items() if isinstance(rows, dict) else ():

@@ -1,6 +1,7 @@
 """Builds the message with the cluster's state, for alerts that display it continuously. Pure."""
 
-from typing import Any, Mapping, Sequence
+from collections.abc import Mapping, Sequence
+from typing import Any
 
 from sundog.alert import DEGRADED, STATE, Message
 from sundog.incident import render

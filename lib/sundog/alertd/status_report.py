@@ -4,7 +4,8 @@ alertd sends a report every few seconds (operation `alert-report`). The report i
 not hide it. `summary` provides the evidence for problems and metrics about alerts.
 """
 
-from typing import Any, Callable, Collection, Iterator, Mapping, Optional
+from collections.abc import Callable, Collection, Iterator, Mapping
+from typing import Any
 
 from sundog.health.problem import Problem
 from sundog.message_codec import restore
@@ -32,9 +33,9 @@ class LatestReport:
     def __init__(self, alerts: Callable[[], Collection[str]], clock: Callable[[], float]) -> None:
         self._alerts = alerts
         self._clock = clock
-        self._report: Optional[Report] = None
+        self._report: Report | None = None
         self._received_at = 0.0
-        self._expected_since: Optional[float] = None
+        self._expected_since: float | None = None
 
     def receive(self, report: Report) -> None:
         self._report, self._received_at = restore(report), self._clock()

@@ -12,9 +12,9 @@ import contextlib
 import os
 import tempfile
 import time
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import field, replace
 from functools import partial
-from typing import Callable, Collection, Mapping, Optional
 
 from sundog.backup.ledger_and_vote_files import newest_ledger
 from sundog.config.install import write_synced
@@ -42,7 +42,7 @@ class StaleQuorumDevice:
 
     name: str
     action: str
-    ledger: Optional[Ledger]
+    ledger: Ledger | None
     activity: Callable[[], object]
     clear: Callable[[], object]
 

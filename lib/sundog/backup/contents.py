@@ -2,8 +2,9 @@
 
 import base64
 import json
+from collections.abc import Mapping
 from dataclasses import asdict, field
-from typing import Any, Mapping
+from typing import Any
 
 from sundog import message_codec
 from sundog.backup.envelope import BadBackup

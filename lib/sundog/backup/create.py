@@ -6,7 +6,6 @@ import os
 import pwd
 import stat
 import time
-from typing import Optional
 
 from sundog import platforms
 from sundog.atomic_files import write_atomically
@@ -199,7 +198,7 @@ def check_target(path: str) -> None:
         raise SundogError(msg("{path} exists and is not a Sundog backup", path=path), msg("name another file"))
 
 
-def _first_bytes(path: str) -> Optional[bytes]:
+def _first_bytes(path: str) -> bytes | None:
     """Return the first bytes of a regular file, or None for anything else."""
     with contextlib.suppress(OSError):
         if stat.S_ISREG(os.lstat(path).st_mode):

@@ -2,7 +2,7 @@
 
 import os
 import re
-from typing import Iterator
+from collections.abc import Iterator
 
 import yaml
 

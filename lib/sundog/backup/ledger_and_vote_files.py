@@ -3,7 +3,7 @@
 import contextlib
 import os
 import tempfile
-from typing import Iterable, Optional
+from collections.abc import Iterable
 
 from sundog.atomic_files import sync_directory
 from sundog.config import offline_change
@@ -35,7 +35,7 @@ _LEDGER_FILES = (
 _BOOT_FILES = ("incarnation", "key", "name")
 
 
-def newest_ledger(blocks: Iterable[Block], *more: Ledger) -> Optional[Ledger]:
+def newest_ledger(blocks: Iterable[Block], *more: Ledger) -> Ledger | None:
     """Return the newest of these ledgers, or None if the cluster has never had quorum."""
     ledgers = [
         *(block.ledger for block in blocks if block.ledger is not None),
@@ -44,7 +44,7 @@ def newest_ledger(blocks: Iterable[Block], *more: Ledger) -> Optional[Ledger]:
     return max(ledgers, key=lambda ledger: (ledger.generation, ledger.version), default=None)
 
 
-def stored_ledger(var: str = VAR) -> Optional[Ledger]:
+def stored_ledger(var: str = VAR) -> Ledger | None:
     """Return the newest ledger in this host's vote file, or None. Raises SundogError."""
     path = os.path.join(var, "ledger")
     if not os.path.exists(path):
@@ -54,7 +54,7 @@ def stored_ledger(var: str = VAR) -> Optional[Ledger]:
     return newest_ledger(stored.blocks.values(), stored.ledger)
 
 
-def stored_configuration(digest: str, var: str = VAR) -> Optional[Cluster]:
+def stored_configuration(digest: str, var: str = VAR) -> Cluster | None:
     """Return the coordinator's copy of a configuration, or None if it has no usable one."""
     with contextlib.suppress(OSError, SundogError):
         bundle = BundleStore(os.path.join(var, "bundles"), DIRECTORY).get(digest)

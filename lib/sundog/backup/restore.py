@@ -3,8 +3,8 @@
 import asyncio
 import contextlib
 import os
+from collections.abc import Callable, Collection
 from dataclasses import field
-from typing import Callable, Collection, Optional
 
 from sundog._cautions import stopping_groups
 from sundog.backup import (
@@ -140,7 +140,7 @@ def _decide_on_votes(plan: RestorePlan, wanted: str) -> None:
     plan.discards_own_votes = has_own_votes and plan.votes == RESET
 
 
-async def _find_survivor(plan: RestorePlan) -> Optional[tuple[str, Cluster]]:
+async def _find_survivor(plan: RestorePlan) -> tuple[str, Cluster] | None:
     """Return a node whose coordinator has a ledger, with its configuration, or None.
 
     Restored nodes that are waiting for this one have no ledger yet.

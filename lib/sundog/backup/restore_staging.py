@@ -5,7 +5,7 @@ import grp
 import os
 import pwd
 import tempfile
-from typing import Optional, Sequence
+from collections.abc import Sequence
 
 from sundog.atomic_files import rename, sync_directory
 from sundog.backup.contents import HostFile
@@ -17,7 +17,7 @@ from sundog.messages import msg, strerror
 REPLACED_SUFFIX = ".before-restore"
 
 
-def current_data(path: str) -> Optional[bytes]:
+def current_data(path: str) -> bytes | None:
     """Return the file's contents, or None if it does not exist.
 
     Raises SundogError if it is not a readable regular file.
@@ -35,7 +35,7 @@ def current_data(path: str) -> Optional[bytes]:
         ) from None
 
 
-def owner_ids(file: HostFile) -> Optional[tuple[int, int]]:
+def owner_ids(file: HostFile) -> tuple[int, int] | None:
     """Return the file's user and group IDs, or None if this host lacks the user or the group."""
     try:
         return (

@@ -3,7 +3,8 @@
 import os
 import re
 import socket
-from typing import Collection, NamedTuple, Optional
+from collections.abc import Collection
+from typing import NamedTuple
 
 from sundog import platforms
 from sundog._cautions import stopping_groups
@@ -41,7 +42,7 @@ class Backup(NamedTuple):
 
     contents: BackupContents
     cluster: Cluster
-    key: Optional[ClusterKey]
+    key: ClusterKey | None
 
     def data_by_path(self) -> dict[str, bytes]:
         store = SecretStore()
@@ -138,7 +139,7 @@ def _is_local_address(address: str) -> bool:
     return True
 
 
-def require_same_cluster(backup: Backup, configuration: Optional[bytes], key_text: Optional[bytes]) -> bool:
+def require_same_cluster(backup: Backup, configuration: bytes | None, key_text: bytes | None) -> bool:
     """Compare with the host's cluster.yaml and key file, either of which may be damaged.
 
     Returns whether the host has the key already. Raises OtherCluster.

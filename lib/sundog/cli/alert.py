@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from typing import TYPE_CHECKING, Any, Optional, cast
+from typing import TYPE_CHECKING, Any, cast
 
 import click
 
@@ -96,7 +96,7 @@ def list_alerts(session: Session) -> None:
 )
 @json_option
 @pass_session
-def test(session: Session, alert: Optional[str], file: str) -> int:
+def test(session: Session, alert: str | None, file: str) -> int:
     """Send a test message through ALERT, or through all alerts.
 
     The message is sent from this node, and is marked as a test. The command fails if a receiver rejects the message, or

@@ -6,7 +6,7 @@ from __future__ import annotations
 
 import os
 from pathlib import Path
-from typing import TYPE_CHECKING, Optional, cast
+from typing import TYPE_CHECKING, cast
 
 import click
 
@@ -66,8 +66,8 @@ def command(
     session: Session,
     file: str,
     into: str,
-    base: Optional[int],
-    rollback: Optional[bool],
+    base: int | None,
+    rollback: bool | None,
     yes: bool,
     check: bool,
     comment: str,
@@ -221,7 +221,7 @@ def is_installed(cluster: Cluster, directory: str) -> bool:
 
 
 def _preview_once_started(
-    session: Session, cluster: Cluster, base: Optional[int], check: bool, options: Plain
+    session: Session, cluster: Cluster, base: int | None, check: bool, options: Plain
 ) -> ConfigurationDiff:
     """Like `preview_change`, but wait for a coordinator that does not listen yet: it has already read its files."""
     lock = os.path.join(os.path.dirname(session.path), PRIVATE, "lock")
@@ -235,7 +235,7 @@ def _preview_once_started(
 
 
 def preview_change(
-    session: Session, cluster: Cluster, base: Optional[int], check: bool, options: Optional[Plain] = None
+    session: Session, cluster: Cluster, base: int | None, check: bool, options: Plain | None = None
 ) -> ConfigurationDiff:
     """Return the effects of applying `cluster`.
 
@@ -266,7 +266,7 @@ def preview_change(
 
 
 def apply_configuration(
-    session: Session, cluster: Cluster, comment: str = "", base: Optional[int] = None
+    session: Session, cluster: Cluster, comment: str = "", base: int | None = None
 ) -> tuple[str, int]:
     """Apply `cluster` without a preview or confirmation.
 

@@ -1,7 +1,7 @@
 """`sundog backup`: writes everything that is needed to rebuild the cluster into one encrypted file."""
 
 import os
-from typing import TYPE_CHECKING, Optional
+from typing import TYPE_CHECKING
 
 import click
 
@@ -25,7 +25,7 @@ _MIN_PASSPHRASE_LENGTH = 12
 @click.option("--dry-run", is_flag=True, help="Show what the backup would contain, without writing it.")
 @json_option
 @pass_session
-def command(session: Session, file: str, passphrase_file: Optional[str], dry_run: bool) -> None:
+def command(session: Session, file: str, passphrase_file: str | None, dry_run: bool) -> None:
     """Write an encrypted backup of the cluster to FILE.
 
     The backup contains this node's copy of the configuration, zone files, scripts, rights, console settings, cluster

@@ -2,7 +2,6 @@
 
 from contextlib import suppress
 from pathlib import Path
-from typing import Optional
 
 import click
 
@@ -17,7 +16,7 @@ from sundog.messages import msg
 )
 @json_option
 @click.pass_obj
-def command(session: Session, file: Optional[Path], port: int) -> None:
+def command(session: Session, file: Path | None, port: int) -> None:
     """Edit a configuration in a browser, without a cluster.
 
     The command needs no root privileges. It serves the console's builder and the manual on 127.0.0.1, prints their

@@ -1,7 +1,7 @@
 """`sundog check`: validates a configuration without a cluster, and checks the prerequisites of this host."""
 
 import os
-from typing import Optional, Sequence, Sized
+from collections.abc import Sequence, Sized
 
 import click
 
@@ -33,7 +33,7 @@ from sundog.support.host_check import ACTIVE_CONFIG, HostCheckResult, check_host
 @click.option("--offline", is_flag=True, help="Do not ask the nodes of a running cluster to check the file.")
 @json_option
 @pass_session
-def command(session: Session, file: Optional[str], here: bool, explain: bool, offline: bool) -> int:
+def command(session: Session, file: str | None, here: bool, explain: bool, offline: bool) -> int:
     """Validate a configuration, and optionally this host.
 
     FILE defaults to /etc/sundog/cluster.yaml. Files that it refers to are read from its directory. Nothing is applied,

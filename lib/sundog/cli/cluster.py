@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import sys
-from typing import TYPE_CHECKING, Any, Mapping
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -128,7 +129,7 @@ def describe_stops(groups: Groups) -> str:
     return msg("stops {groups}", groups=join(", ", places))
 
 
-def run_request(session: Session, request: str, groups: Groups, timeout: "float | None", changed: bool) -> None:
+def run_request(session: Session, request: str, groups: Groups, timeout: float | None, changed: bool) -> None:
     """Send the request and, unless `timeout` (seconds) is None, wait for each group. Raises Failed, TimedOut."""
     begin = runtime.current().monotonic()
     stops = request != "start-cluster"

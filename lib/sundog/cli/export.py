@@ -1,8 +1,8 @@
 """`sundog export`: writes the configuration to files, for editing, safekeeping or as a template for another cluster."""
 
 import os
+from collections.abc import Mapping
 from pathlib import Path
-from typing import Mapping, Optional
 
 import click
 
@@ -37,10 +37,10 @@ from sundog.resource import parameters
 @pass_session
 def command(
     session: Session,
-    directory: Optional[str],
-    version: Optional[int],
-    overlay: Optional[str],
-    origin: Optional[str],
+    directory: str | None,
+    version: int | None,
+    overlay: str | None,
+    origin: str | None,
     force: bool,
 ) -> None:
     """Export the configuration and its files to DIRECTORY.

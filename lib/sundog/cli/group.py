@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Callable, Optional, Sequence
+from collections.abc import Callable, Sequence
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -133,8 +134,8 @@ def add(
     pools: Sequence[str] = (),
     source: str = "",
     discard: bool = False,
-    unfenced_vms: Optional[str] = None,
-    lost_half: Optional[str] = None,
+    unfenced_vms: str | None = None,
+    lost_half: str | None = None,
 ) -> None:
     """Protect running zones, or give a group a further standby.
 

@@ -1,7 +1,8 @@
 """`sundog import`: converts the configuration of another cluster product."""
 
 import os
-from typing import TYPE_CHECKING, Callable, Optional
+from collections.abc import Callable
+from typing import TYPE_CHECKING
 
 import click
 
@@ -85,9 +86,9 @@ def clusterpro(
     networks: tuple[str, ...],
     addresses: tuple[str, ...],
     passwords: tuple[str, ...],
-    vote_disk: Optional[str],
+    vote_disk: str | None,
     prefer_ping: bool,
-    heartbeat_timeout: Optional[str],
+    heartbeat_timeout: str | None,
     no_input: bool,
     force: bool,
 ) -> int:
@@ -168,7 +169,7 @@ def find_host_addresses() -> tuple[str, ...]:
         return ()
 
 
-def export_zone(zone: str) -> Optional[str]:
+def export_zone(zone: str) -> str | None:
     """Return the zone's configuration, if this host has it."""
     from sundog.system.run import run
 
@@ -179,7 +180,7 @@ def export_zone(zone: str) -> Optional[str]:
     return result.out if result.ok else None
 
 
-def ask_at_terminal(question: "Question") -> Optional[str]:
+def ask_at_terminal(question: "Question") -> str | None:
     """Ask until the answer is valid. An empty answer takes the default, or leaves the question to the report."""
     if question.kind == "password":
         text = msg("{text} (Enter to set it later)", text=question.text)

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any, Callable, Mapping, Optional, Sequence, cast
+from typing import TYPE_CHECKING, Any, cast
 
 import click
 
@@ -74,7 +75,7 @@ def command() -> None:
 @directory_option
 @json_option
 @pass_session
-def list_incidents(session: Session, lines: int, planned: bool, directory: str, name: Optional[str] = None) -> None:
+def list_incidents(session: Session, lines: int, planned: bool, directory: str, name: str | None = None) -> None:
     """List the most recent incidents, oldest first.
 
     GROUP or ZONE selects the incidents that have affected it.
@@ -166,7 +167,7 @@ def show_incident(session: Session, incident: str, directory: str) -> None:
 @json_option
 @pass_session
 def show_availability(
-    session: Session, groups: tuple[str, ...], days: Optional[int] = None, period: Optional[str] = None
+    session: Session, groups: tuple[str, ...], days: int | None = None, period: str | None = None
 ) -> None:
     """Show each group's downtime and failovers over 30 days.
 

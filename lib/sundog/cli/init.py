@@ -1,8 +1,8 @@
 """`sundog init`: creates a cluster on its first node, or sets up a single host or a witness."""
 
 import sys
+from collections.abc import Sequence
 from dataclasses import asdict, replace
-from typing import Optional, Sequence
 
 import click
 
@@ -61,15 +61,15 @@ def check_option_modes(context: click.Context) -> None:
             raise click.UsageError(msg("{option} needs {options}", option=option, options=join(msg(" or "), owners)))
 
 
-def parse_name_option(context: click.Context, option: click.Parameter, value: Optional[str]) -> Optional[str]:
+def parse_name_option(context: click.Context, option: click.Parameter, value: str | None) -> str | None:
     return value if value is None else parse_cluster_name(value)
 
 
-def parse_partition_option(context: click.Context, option: click.Parameter, value: Optional[str]) -> Optional[str]:
+def parse_partition_option(context: click.Context, option: click.Parameter, value: str | None) -> str | None:
     return value if value is None else parse_partition(value)
 
 
-def parse_timeout_option(context: click.Context, option: click.Parameter, value: Optional[str]) -> Optional[str]:
+def parse_timeout_option(context: click.Context, option: click.Parameter, value: str | None) -> str | None:
     try:
         return value if value is None else str(Timeout.parse(value.strip()))
     except BadValue as error:
@@ -141,26 +141,26 @@ def parse_cluster_name(value: str) -> str:
 @pass_session
 def command(
     session: Session,
-    name: Optional[str],
+    name: str | None,
     single: bool,
     pacemaker: bool,
     console: bool,
     as_witness: bool,
-    key: Optional[str],
-    listen: Optional[str],
+    key: str | None,
+    listen: str | None,
     links: tuple[str, ...],
-    vote_disk: Optional[str],
-    witness: Optional[str],
-    replicate: Optional[str],
-    standby: Optional[str],
+    vote_disk: str | None,
+    witness: str | None,
+    replicate: str | None,
+    standby: str | None,
     standby_addresses: tuple[str, ...],
     site: str,
     standby_site: str,
-    timeout: Optional[str] = None,
-    file_system: Optional[bool] = None,
-    max_loss: Optional[str] = None,
+    timeout: str | None = None,
+    file_system: bool | None = None,
+    max_loss: str | None = None,
     no_tie_breaker: bool = False,
-    unfenced_vms: Optional[str] = None,
+    unfenced_vms: str | None = None,
 ) -> None:
     """Create a new cluster, or set up a single host or a witness.
 

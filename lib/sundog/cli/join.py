@@ -1,7 +1,7 @@
 """`sundog join`: adds this host to the cluster of another host."""
 
 from dataclasses import replace
-from typing import Optional, TextIO
+from typing import TextIO
 
 import click
 
@@ -54,11 +54,11 @@ def command(
     session: Session,
     host: str,
     port: int,
-    code_file: Optional[TextIO],
+    code_file: TextIO | None,
     yes: bool,
     site: str,
-    votes: Optional[int],
-    file_system: Optional[bool] = None,
+    votes: int | None,
+    file_system: bool | None = None,
     no_tie_breaker: bool = False,
 ) -> None:
     """Add this host to the cluster that HOST belongs to.

@@ -1,7 +1,7 @@
 """`sundog key`: rotates the cluster key while groups run, and derives the key of a witness."""
 
 import os
-from typing import Sequence
+from collections.abc import Sequence
 
 import click
 

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import os
 from collections import deque
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
 from itertools import chain
-from typing import TYPE_CHECKING, Collection, Iterable, Iterator, Optional, Sequence, cast
+from typing import TYPE_CHECKING, cast
 
 import click
 
@@ -116,7 +117,7 @@ def parse_time_option(context: click.Context, option: click.Parameter, value: st
 @pass_session
 def command(
     session: Session,
-    lines: Optional[int],
+    lines: int | None,
     follow: bool,
     advice: bool,
     groups: Sequence[str],
@@ -129,8 +130,8 @@ def command(
     hosts: Sequence[str],
     grep: str,
     local: bool,
-    say: Optional[str],
-    text: Optional[str],
+    say: str | None,
+    text: str | None,
     zones: Sequence[str] = (),
 ) -> None:
     """Show the cluster's journal, or add a note to it.
@@ -232,7 +233,7 @@ def command(
             dialogue.echo("sundog: " + note, err=True)
 
 
-def _advise_zone_option(session: Session, text: Optional[str]) -> str:
+def _advise_zone_option(session: Session, text: str | None) -> str:
     """Return a hint if the text of a note is the name of a zone, and otherwise an empty string."""
     if text and " " not in text:
         with suppress(SundogError):

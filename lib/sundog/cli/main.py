@@ -11,9 +11,10 @@ if __name__ == "__main__":
 
 import os
 import sys
+from collections.abc import Mapping, Sequence
 from contextlib import closing
 from importlib import import_module
-from typing import TYPE_CHECKING, Any, Mapping, Optional, Sequence
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -88,7 +89,7 @@ class LazyCommandGroup(click.Group):
     def list_commands(self, ctx: click.Context) -> list[str]:
         return list(SUBCOMMANDS)
 
-    def get_command(self, ctx: click.Context, cmd_name: str) -> Optional[click.Command]:
+    def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
         if cmd_name not in SUBCOMMANDS:
             return None
         try:
@@ -132,7 +133,7 @@ class LazyCommandGroup(click.Group):
 
     def resolve_command(
         self, ctx: click.Context, args: list[str]
-    ) -> tuple[Optional[str], Optional[click.Command], list[str]]:
+    ) -> tuple[str | None, click.Command | None, list[str]]:
         if not ctx.resilient_parsing and not self._is_command(ctx, args):
             from sundog.cli.parts.suggestions import refuse_guess
 
@@ -199,7 +200,7 @@ def help_command(error: click.ClickException) -> str:
     return f"{context.command_path if context else 'sundog'} --help"
 
 
-def run(args: Optional[Sequence[str]] = None) -> int:
+def run(args: Sequence[str] | None = None) -> int:
     """Run the command with `args`, by default those of the process. Return its exit status."""
     arguments = sys.argv[1:] if args is None else list(args)
     session = Session(json="--json" in arguments)  # set early, so that a usage error is printed as JSON too

@@ -5,7 +5,8 @@ from __future__ import annotations
 import os
 import time
 from collections import Counter
-from typing import TYPE_CHECKING, Any, Mapping, Optional, TypedDict
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Any, TypedDict
 
 import click
 
@@ -133,7 +134,7 @@ def list_monitors(session: Session, group: str) -> None:
 )
 @json_option
 @pass_session
-def test(session: Session, monitor: str, file: Optional[str], node: Optional[str]) -> int:
+def test(session: Session, monitor: str, file: str | None, node: str | None) -> int:
     """Run a monitor's health check once, and print the result.
 
     MONITOR is a name, or GROUP.NAME. The check runs on this node unless you pass --node. Its result triggers no
@@ -274,7 +275,7 @@ def answers(session: Session, monitor: str, since_s: int, points: int) -> None:
     )
 
 
-def _parse_check_timeout(context: click.Context, option: click.Parameter, value: Optional[str]) -> Optional[float]:
+def _parse_check_timeout(context: click.Context, option: click.Parameter, value: str | None) -> float | None:
     within_s = None if value is None else parse_seconds(context, option, value)
     if within_s is not None and not 1 <= within_s <= 600:
         raise click.BadParameter(msg("from 1s to 10m"), context, option)
@@ -304,7 +305,7 @@ def _parse_check_timeout(context: click.Context, option: click.Parameter, value:
 )
 @json_option
 @pass_session
-def replay(session: Session, monitor: str, within_s: Optional[float], tries: Optional[int], since_s: int) -> None:
+def replay(session: Session, monitor: str, within_s: float | None, tries: int | None, since_s: int) -> None:
     """Show what other monitor settings would have triggered.
 
     The stored check results of all nodes are evaluated again, to show the restarts and failovers that they would have
@@ -415,7 +416,7 @@ def _monitor_label(answer: MonitorName) -> str:
     return recovery_suspension.label(answer["group"], answer["monitor"])
 
 
-def _format_duration(took_s: Optional[float]) -> str:
+def _format_duration(took_s: float | None) -> str:
     return "-" if took_s is None else format_latency(took_s)
 
 

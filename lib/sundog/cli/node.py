@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Callable, Optional
+from collections.abc import Callable
+from typing import TYPE_CHECKING
 
 import click
 
@@ -73,7 +74,7 @@ def list_nodes(session: Session, usage: bool = False) -> None:
     )
 
 
-def _format_usage(usage: Optional[NodeUsage]) -> tuple[str, ...]:
+def _format_usage(usage: NodeUsage | None) -> tuple[str, ...]:
     if usage is None:
         return ("-",) * 4
     return (
@@ -84,7 +85,7 @@ def _format_usage(usage: Optional[NodeUsage]) -> tuple[str, ...]:
     )
 
 
-def _format_share(part: Optional[int], whole: Optional[int]) -> str:
+def _format_share(part: int | None, whole: int | None) -> str:
     if part is None or whole is None:
         return "-"
     return msg("{part} of {whole}", part=format_bytes(part), whole=format_bytes(whole))
@@ -115,7 +116,7 @@ def add(
     addresses: tuple[str, ...],
     site: str,
     home_site: str,
-    votes: Optional[int],
+    votes: int | None,
     link: str,
     comment: str,
 ) -> None:
@@ -221,7 +222,7 @@ def remove(session: Session, name: str, comment: str) -> None:
 @comment_option
 @json_option
 @pass_session
-def replace(session: Session, name: str, port: Optional[int], invites: bool, dry_run: bool, comment: str) -> None:
+def replace(session: Session, name: str, port: int | None, invites: bool, dry_run: bool, comment: str) -> None:
     """Replace the node NAME with a reinstalled or new host.
 
     The host must have the node's name and addresses; its hostid may differ. The command shows a code, and waits up to
@@ -271,7 +272,7 @@ def replace(session: Session, name: str, port: Optional[int], invites: bool, dry
     )
 
 
-def invite_replacement(session: Session, name: str, port: Optional[int], revoke: Callable[[], int]) -> Optional[int]:
+def invite_replacement(session: Session, name: str, port: int | None, revoke: Callable[[], int]) -> int | None:
     """Wait until the host has joined. Return the configuration version of the replacement."""
     from sundog.cli import invite
     from sundog.joining.json_connection import PORT

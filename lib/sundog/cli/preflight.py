@@ -1,6 +1,7 @@
 """`sundog preflight`: checks that every standby node is ready for a failover."""
 
-from typing import Any, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
 
 import click
 

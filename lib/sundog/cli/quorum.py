@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Callable, Optional
+from collections.abc import Callable
+from typing import TYPE_CHECKING
 
 import click
 
@@ -147,7 +148,7 @@ def format_quorum(answer: QuorumStatus) -> str:
 @comment_option
 @json_option
 @pass_session
-def add(session: Session, name: str, disks: tuple[str, ...], witness: Optional[str], site: str, comment: str) -> None:
+def add(session: Session, name: str, disks: tuple[str, ...], witness: str | None, site: str, comment: str) -> None:
     """Add a quorum disk or a witness as the quorum device NAME.
 
     The command adds the device to quorum.holders in the active configuration, preserving comments, applies it, and

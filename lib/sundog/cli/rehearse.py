@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import os
-from typing import TYPE_CHECKING, Optional, Sequence, cast
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, cast
 
 import click
 
@@ -53,9 +54,7 @@ _REPLY_TIMEOUT_S = 180.0
 )
 @json_option
 @pass_session
-def command(
-    session: Session, file: Optional[str], faults: int, within_s: float, seed: int, directory: Optional[str]
-) -> int:
+def command(session: Session, file: str | None, faults: int, within_s: float, seed: int, directory: str | None) -> int:
     """Find single points of failure by simulating many faults.
 
     The command tests the active configuration, or FILE, and does not touch the cluster. Sundog's real decision code
@@ -92,7 +91,7 @@ def command(
 
 
 def rehearse_file(
-    session: Session, file: str, faults: int, within_s: float, seed: int, directory: Optional[str]
+    session: Session, file: str, faults: int, within_s: float, seed: int, directory: str | None
 ) -> RehearsalSummary:
     from sundog.rehearsal.report import rehearse
 

@@ -3,8 +3,8 @@
 import contextlib
 import os
 import sys
+from collections.abc import Sequence
 from functools import partial
-from typing import Optional, Sequence
 
 import click
 
@@ -147,7 +147,7 @@ def _confirm(session: Session, plan: str) -> None:
 @click.option("-y", "--yes", is_flag=True, help="Do not ask for confirmation.")
 @json_option
 @pass_session
-def confirm_stop(session: Session, resource: str, node: Optional[str], yes: bool) -> None:
+def confirm_stop(session: Session, resource: str, node: str | None, yes: bool) -> None:
     """Confirm the unproven stop of RESOURCE.
 
     RESOURCE is a name, or GROUP.NAME. Its own stop has failed, and Sundog cannot see what its start has set up. First

@@ -1,7 +1,7 @@
 """`sundog restore`: rebuilds this node from a backup."""
 
 import contextlib
-from typing import TYPE_CHECKING, Optional
+from typing import TYPE_CHECKING
 
 import click
 
@@ -46,7 +46,7 @@ if TYPE_CHECKING:
 def command(
     session: Session,
     file: str,
-    passphrase_file: Optional[str],
+    passphrase_file: str | None,
     list_only: bool,
     dry_run: bool,
     keep_votes: bool,

@@ -2,7 +2,6 @@
 
 from datetime import datetime
 from functools import partial
-from typing import Optional
 
 import click
 
@@ -29,7 +28,7 @@ _CHANGE_COLUMNS = 32
 @json_option
 @pass_session
 def command(
-    session: Session, version: Optional[int], listed: bool, dry_run: bool, yes: bool, check: bool, comment: str
+    session: Session, version: int | None, listed: bool, dry_run: bool, yes: bool, check: bool, comment: str
 ) -> int:
     """Return to the previous configuration, or to VERSION.
 

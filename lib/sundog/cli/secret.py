@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from typing import TYPE_CHECKING, Optional
+from typing import TYPE_CHECKING
 
 import click
 
@@ -58,7 +58,7 @@ def command() -> None:
 @_dry_run_option
 @json_option
 @pass_session
-def set_secret(session: Session, name: str, file: Optional[str], dry_run: bool) -> None:
+def set_secret(session: Session, name: str, file: str | None, dry_run: bool) -> None:
     """Write the password file /etc/sundog/NAME on every node.
 
     At a terminal the command prompts for the value. Otherwise it reads the value from standard input. A node that is
@@ -100,7 +100,7 @@ def remove(session: Session, name: str, force: bool, dry_run: bool) -> None:
     _change(session, parse_name(name), None, force, dry_run)
 
 
-def _change(session: Session, name: str, value: Optional[str], force: bool, dry_run: bool) -> None:
+def _change(session: Session, name: str, value: str | None, force: bool, dry_run: bool) -> None:
     operation = "secret-remove" if value is None else "secret-set"
     request = {"force": force} if value is None else {"value": value}
     session.record_change(False)
@@ -124,7 +124,7 @@ def _change(session: Session, name: str, value: Optional[str], force: bool, dry_
         )
 
 
-def _change_locally(name: str, value: Optional[str], force: bool, dry_run: bool) -> SecretChangeReply:
+def _change_locally(name: str, value: str | None, force: bool, dry_run: bool) -> SecretChangeReply:
     """Change the secret while no coordinator runs. The coordinator distributes it when it starts."""
     from sundog.backup.offline_audit_log import record
     from sundog.cli.local import config_file, stopped_member

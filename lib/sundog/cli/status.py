@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import sys
-from typing import TYPE_CHECKING, Collection, Optional, Sequence, cast
+from collections.abc import Collection, Sequence
+from typing import TYPE_CHECKING, cast
 
 import click
 
@@ -196,7 +197,7 @@ def format_resource_section(session: Session, groups: Sequence[str], hidden: Col
 
 def show_from_peer(session: Session, groups: Sequence[str], reason: str, every: bool) -> bool:
     """Print the status from a node that is in the cluster. Return False if no such node responds."""
-    status = cast("Optional[ClusterStatus]", direct_peer_queries.fetch_member_status(session.path))
+    status = cast("ClusterStatus | None", direct_peer_queries.fetch_member_status(session.path))
     if status is not None:
         session.close()
         dialogue.echo("sundog: " + reason, err=True)

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from datetime import datetime
-from typing import TYPE_CHECKING, Optional, Sequence, Union, cast
+from typing import TYPE_CHECKING, cast
 
 import click
 
@@ -100,7 +101,7 @@ def _has_moves(session: Session, group: str) -> bool:
         return False
 
 
-def fetch_timeline(session: Session, group: str, count: int) -> Optional[TimelineReply]:
+def fetch_timeline(session: Session, group: str, count: int) -> TimelineReply | None:
     """Return the timeline from the coordinator, or None if it is down or of an earlier version."""
     try:
         return session.control.ask(op="timeline", group=group, moves=count)
@@ -159,7 +160,7 @@ def format_start_time(move: GroupMove) -> str:
     return f"{datetime.fromtimestamp(move.phases[0].begin):%Y-%m-%d %H:%M:%S}"
 
 
-def format_duration(seconds: Optional[float]) -> str:
+def format_duration(seconds: float | None) -> str:
     if seconds is None:
         return "-"
     return format_seconds(seconds, 2) if seconds < 120 else format_downtime(seconds)
@@ -167,7 +168,7 @@ def format_duration(seconds: Optional[float]) -> str:
 
 def draw_bars(move: GroupMove, width: int) -> list[str]:
     """Return the chart: a bar for each phase, followed by a bar for each of its resources."""
-    rows: list[Union[TimelinePhase, TimelineStep]] = []
+    rows: list[TimelinePhase | TimelineStep] = []
     for phase in move.phases:
         rows += [phase, *phase.steps]
     names = ["  " * (1 + isinstance(row, TimelineStep)) + formatting.printable(translate(row.text)) for row in rows]

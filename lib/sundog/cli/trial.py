@@ -4,8 +4,9 @@ import os
 import signal
 import sys
 import time
+from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
-from typing import Any, Iterator, Sequence, TextIO, Union
+from typing import Any, TextIO
 
 import click
 
@@ -50,7 +51,7 @@ class LocalTestHost:
         self.player.made.close()
 
 
-Hosts = Sequence[Union[LocalTestHost, RemoteTrialHost]]
+Hosts = Sequence[LocalTestHost | RemoteTrialHost]
 #: Disk space to reserve for the report, which is always smaller.
 REPORT_RESERVE_BYTES = 1 << 20
 
@@ -173,7 +174,7 @@ def command(
             TrialServer(here.run, here.player).serve(0, 1)
         return 0
     with ExitStack() as stack:
-        hosts: list[Union[LocalTestHost, RemoteTrialHost]] = [here]
+        hosts: list[LocalTestHost | RemoteTrialHost] = [here]
         stack.callback(here.close)
         if other:
             hosts.append(RemoteTrialHost(other, ssh, here.run.is_over, log))

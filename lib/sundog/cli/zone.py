@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import Any, Optional, Sequence
+from collections.abc import Sequence
+from typing import Any
 
 import click
 
@@ -167,8 +168,8 @@ def add(
     dry_run: bool,
     yes: bool,
     comment: str,
-    unfenced_vms: Optional[str],
-    lost_half: Optional[str],
+    unfenced_vms: str | None,
+    lost_half: str | None,
 ) -> None:
     """Protect running zones, or adopt changes made with zonecfg.
 

@@ -1,7 +1,7 @@
 """Validates floating addresses: their networks, the zones that they are for, and their place in the start order."""
 
 import ipaddress
-from typing import Sequence
+from collections.abc import Sequence
 
 from sundog.config._resource_values import (
     ResourceValue,

@@ -7,7 +7,7 @@ nothing if that voter returns. An odd set has no vote to spare.
 The leader, `sundog check` and `sundog simulate` all ask here.
 """
 
-from typing import Collection
+from collections.abc import Collection
 
 from sundog.config.model import Cluster, DiskHolder
 from sundog.config.sections import ping_tie_breaker

@@ -7,7 +7,7 @@ change between the file and one of those versions restarts nothing, in either di
 
 import hashlib
 import re
-from typing import Iterator, Mapping
+from collections.abc import Iterator, Mapping
 
 from sundog.config._zone_file_meaning import find_global_value, find_meaning, has_same_meaning
 from sundog.config.model import Cluster, Resource

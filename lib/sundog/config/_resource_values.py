@@ -1,6 +1,7 @@
 """Lists the values and dependencies of the resources in a parsed configuration, for the checks that judge them."""
 
-from typing import Iterator, NamedTuple
+from collections.abc import Iterator
+from typing import NamedTuple
 
 from sundog.config.fields import Field
 from sundog.config.schema import COMMON_RESOURCE_KEYS

@@ -8,7 +8,7 @@ Every node decides by itself whether a change restarts a zone, so a change of th
 """
 
 import re
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 #: Each word begins with a quote, which tells it from punctuation.
 Statement = tuple[str, ...]
@@ -94,7 +94,7 @@ def _split_statements(text: str) -> list[Statement]:
     return [statement for statement in statements if statement]
 
 
-def _split_resources(statements: list[Statement]) -> Optional[list[_Resource]]:
+def _split_resources(statements: list[Statement]) -> list[_Resource] | None:
     """Return the global properties and then the resources, or None if the file is not that simple."""
     if not statements or statements[0][0] != '"create':
         return None

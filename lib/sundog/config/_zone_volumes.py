@@ -1,6 +1,6 @@
 """Warns of a zone that can create volumes which an iSCSI target would serve."""
 
-from typing import Mapping
+from collections.abc import Mapping
 
 from sundog.config._resource_values import resource_values, zone_files
 from sundog.config.schema_shapes import ParsedSection, ProblemCollector

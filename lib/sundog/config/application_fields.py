@@ -1,6 +1,6 @@
 """The value types and the common keys of the application resource types."""
 
-from typing import Annotated, ClassVar, Optional
+from typing import Annotated, ClassVar
 
 from sundog.config.fields import AbsPath, Duration, Field, Fmri, ZoneName, strangers
 from sundog.messages import msg
@@ -72,7 +72,7 @@ class ApplicationTimeout(Duration):
 
 
 ZoneKey = Annotated[
-    Optional[ApplicationZone], msg("the zone in which it runs, a resource of the same group"), msg("the global zone")
+    ApplicationZone | None, msg("the zone in which it runs, a resource of the same group"), msg("the global zone")
 ]
 StartTimeoutKey = Annotated[ApplicationTimeout, msg("the time for which a start may make no progress")]
 StopTimeoutKey = Annotated[ApplicationTimeout, msg("the time after which a stop kills the remaining processes")]

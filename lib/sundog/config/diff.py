@@ -1,7 +1,7 @@
 """Compares two configurations, and classifies each difference by whether it can be applied while the cluster runs."""
 
+from collections.abc import Callable, Mapping
 from dataclasses import field, replace
-from typing import Callable, Mapping, Optional, Union
 
 from sundog.config._next_boot import may_keep_running, pair_zone_files
 from sundog.config._zone_file_meaning import has_same_meaning
@@ -10,7 +10,7 @@ from sundog.config.zone_config_field import ZoneDescription
 from sundog.messages import join, msg
 from sundog.records import dataclass
 
-Link = Union[LanLink, Monitor, SerialLink, DiskLink]
+Link = LanLink | Monitor | SerialLink | DiskLink
 
 
 @dataclass(frozen=True)
@@ -35,7 +35,7 @@ class ConfigDiff:
     # For each group that changes only at some sites, the nodes on which nothing has to stop.
     unaffected_nodes: Mapping[str, tuple[str, ...]] = field(default_factory=dict, compare=False, repr=False)
 
-    def with_owners(self, owners: Mapping[str, Optional[str]]) -> "ConfigDiff":
+    def with_owners(self, owners: Mapping[str, str | None]) -> "ConfigDiff":
         """Return the differences in which a group counts as extended if nothing has to stop on its owner."""
         spared = [name for name, nodes in self.unaffected_nodes.items() if owners.get(name) in nodes]
         if not spared:
@@ -148,7 +148,7 @@ def _has_same_workload(old: Cluster, new: Cluster, name: str) -> bool:
     )
 
 
-def resources_to_stop(old: Cluster, new: Cluster, name: str, node: Optional[str] = None) -> list[str]:
+def resources_to_stop(old: Cluster, new: Cluster, name: str, node: str | None = None) -> list[str]:
     """Return the resources of a group in `old` that have to stop: the changed or removed ones, and their dependents.
 
     Without `node`, return those that have to stop on any node of the group.

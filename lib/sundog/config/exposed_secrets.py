@@ -3,7 +3,8 @@ distributed.
 """
 
 import re
-from typing import Any, Iterator
+from collections.abc import Iterator
+from typing import Any
 
 from sundog.config._resource_values import ResourceValue, resource_values, values_of_resource
 from sundog.config.fields import AbsPath, Assignment, Command, FileName, quoted

@@ -1,6 +1,6 @@
 """The fence devices that `sundog init`, `sundog join` and the builder offer for a virtual machine."""
 
-from typing import Mapping
+from collections.abc import Mapping
 
 from sundog.config.hypervisors import KVM, VMWARE, VirtualMachine
 

@@ -7,7 +7,8 @@ SMF methods import this module at every start of a resource. It therefore import
 that only one type needs is imported when that type is parsed.
 """
 
-from typing import ClassVar, Mapping, Sequence, TypeVar
+from collections.abc import Mapping, Sequence
+from typing import ClassVar, TypeVar
 
 from sundog.config._full_width import name_full_width, to_half_width
 from sundog.errors import ConfigProblem

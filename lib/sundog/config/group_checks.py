@@ -3,7 +3,7 @@
 Each check reports all problems that it finds. _address_checks.py has those of addresses.
 """
 
-from typing import Callable, Iterator
+from collections.abc import Callable, Iterator
 
 from sundog.config import iscsi_checks, nested_share_warnings
 from sundog.config._address_checks import check_address_order, check_floating_addresses, check_zone_addresses

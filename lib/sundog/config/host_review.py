@@ -6,7 +6,8 @@ because a configuration must load in the same way on every node.
 """
 
 import os
-from typing import Iterator, NamedTuple
+from collections.abc import Iterator
+from typing import NamedTuple
 
 from sundog.config._resource_values import values_of_resource
 from sundog.config.fields import Assignment

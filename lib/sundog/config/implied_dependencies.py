@@ -5,7 +5,8 @@ command line.
 import posixpath
 import re
 import shlex
-from typing import Iterator, Mapping, NamedTuple
+from collections.abc import Iterator, Mapping
+from typing import NamedTuple
 
 from sundog.config.fields import Command, Field, TablePath
 from sundog.config.zone_config_field import ZoneDescription

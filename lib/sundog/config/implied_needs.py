@@ -5,7 +5,8 @@ its paths. The configuration does not show every mount point, so if no storage m
 group.
 """
 
-from typing import Iterator, NamedTuple
+from collections.abc import Iterator
+from typing import NamedTuple
 
 from sundog.config._resource_values import ResourceValue, all_dependencies, resource_values
 from sundog.config.application_fields import ApplicationPath, ApplicationValue, ApplicationZone, ZoneFmri

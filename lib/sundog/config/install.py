@@ -10,7 +10,7 @@ configuration, so the cluster detects it.
 
 import contextlib
 import os
-from typing import Iterable, Mapping, Optional, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 
 from sundog.atomic_files import TEMP_SUFFIX, rename
 from sundog.atomic_files import sync_directory as sync_directory
@@ -78,7 +78,7 @@ def _can_overwrite(directory: str, name: str, text: str) -> bool:
     )
 
 
-def _read_bytes(path: str) -> Optional[bytes]:
+def _read_bytes(path: str) -> bytes | None:
     with contextlib.suppress(OSError), open(path, "rb") as file:
         return file.read()
     return None

@@ -4,7 +4,7 @@ The schema accepts everything that `sundog check` accepts. Only `sundog check` v
 """
 
 import re
-from typing import Mapping
+from collections.abc import Mapping
 
 from sundog.config.fields import BadValue, Field, Quantity, Word
 from sundog.config.schema_shapes import (

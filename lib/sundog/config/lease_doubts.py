@@ -6,7 +6,7 @@ its own lease. And a Solaris kernel flushes UFS while it panics. In each case th
 is known to be off: a fence device or an operator has confirmed that, or the host has booted again.
 """
 
-from typing import Collection
+from collections.abc import Collection
 
 from sundog.config.model import Cluster, Group, Resource
 from sundog.messages import msg

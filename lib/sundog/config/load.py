@@ -7,10 +7,11 @@ The argument `types` maps the name of each resource type to its parameter class 
 the configuration references are read from its directory and become part of the `Cluster`.
 """
 
+from collections.abc import Mapping
 from dataclasses import replace
 from functools import lru_cache, partial
 from pathlib import Path
-from typing import Any, Mapping, NamedTuple, Optional
+from typing import Any, NamedTuple
 
 from sundog._interfaces.resource_type import ResourceType
 from sundog.config import (
@@ -67,7 +68,7 @@ DEFAULT_KEY_FILE = "/etc/sundog/key"
 class ValidationResult(NamedTuple):
     """The result of validating a configuration. `cluster` is None exactly if `problems` contains an error."""
 
-    cluster: Optional[Cluster]
+    cluster: Cluster | None
     problems: tuple[Problem, ...]
 
 
@@ -99,7 +100,7 @@ def validate_file(
     in_force: bool = False,
     asks_host: bool = False,
     hosts: risks.HostFacts = risks.NO_HOST_FACTS,
-    active: Optional[Cluster] = None,
+    active: Cluster | None = None,
 ) -> ValidationResult:
     """Validate the YAML file or tar archive at `path`. A missing or invalid file is reported, and never raises."""
     check = partial(
@@ -148,7 +149,7 @@ def validate(
     in_force: bool = False,
     asks_host: bool = False,
     hosts: risks.HostFacts = risks.NO_HOST_FACTS,
-    active: Optional[Cluster] = None,
+    active: Cluster | None = None,
 ) -> ValidationResult:
     """Validate `text`, and build the model if there is no error.
 

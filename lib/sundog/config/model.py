@@ -4,9 +4,10 @@ Only config/load.py builds the model, and it guarantees that every name exists a
 """
 
 import math
+from collections.abc import Iterable, Mapping
 from dataclasses import field, replace
 from functools import cached_property
-from typing import Any, ClassVar, Iterable, Mapping, Optional, Union
+from typing import Any, ClassVar
 
 from sundog.config._disk_link import MAX_NODES_ON_DISK_LINK
 from sundog.config.fields import Assignment, Field
@@ -156,7 +157,7 @@ class ZooKeeperHolder:
     client_certificate: str = ""  # the client's certificate, with its private key
 
 
-PassiveHolder = Union[DiskHolder, WitnessHolder, ZooKeeperHolder]
+PassiveHolder = DiskHolder | WitnessHolder | ZooKeeperHolder
 
 
 @dataclass(frozen=True)
@@ -184,7 +185,7 @@ class Watch:
     within_s: float = 30.0
     standby: bool = True  # also check the resource on nodes where it is stopped
     tries: int = field(default=2, repr=False)  # of a resource; a monitor has `Monitor.tries`
-    retry_every_s: Optional[float] = field(default=None, repr=False)  # from a bad result to the next check
+    retry_every_s: float | None = field(default=None, repr=False)  # from a bad result to the next check
     on_timeout: str = field(default="confirm", repr=False)  # or "retry", "recover", "warn"
 
     @property
@@ -230,7 +231,7 @@ class FenceLevel:
     delay_s: float = 0.0  # the delay before this level is tried
     after: str = "start"  # or "stay-off": whether a fenced node is powered on again
     controller: str = field(default="", compare=False)  # the device's address, if it is the controller of a single host
-    early_failover: Optional[bool] = None  # as configured; `controller` is empty unless this is True
+    early_failover: bool | None = None  # as configured; `controller` is empty unless this is True
 
 
 @dataclass(frozen=True)
@@ -254,13 +255,13 @@ class Watchdog:
     addresses: Mapping[str, str] = field(default_factory=dict)
     user: str = ""
     password_file: str = ""
-    cipher: Optional[int] = None
+    cipher: int | None = None
 
 
 @dataclass(frozen=True)
 class Protection:
     expiry: str = "panic"
-    watchdog: Optional[Watchdog] = None
+    watchdog: Watchdog | None = None
     processes: Probe = Probe("reset", 30.0)
     memory: Probe = Probe("report", 60.0)
     reserve_bytes: int = 16 << 20
@@ -497,8 +498,8 @@ class Group:
     # Like `Resource.watch`, these fields do not affect what runs.
     monitors: tuple[Monitor, ...] = field(default=(), compare=False)
     rules: Rules = field(default_factory=Rules, compare=False)
-    replica: Optional[ReplicaSpec] = field(default=None, compare=False, repr=False)  # derived from `resources`
-    drill: Optional[DrillSettings] = field(default=None, compare=False, repr=False)
+    replica: ReplicaSpec | None = field(default=None, compare=False, repr=False)  # derived from `resources`
+    drill: DrillSettings | None = field(default=None, compare=False, repr=False)
     manual_nodes: tuple[str, ...] = field(default=(), compare=False, repr=False)  # they take over only on request
     # The site of every node of the cluster, if the group has several sites and changes between them only on request.
     node_sites: Mapping[str, str] = field(default_factory=dict, compare=False, repr=False)
@@ -519,7 +520,7 @@ class Group:
     def _resources_by_name(self) -> dict[str, Resource]:
         return {resource.name: resource for resource in self.resources}
 
-    def find_resource(self, name: str) -> Optional[Resource]:
+    def find_resource(self, name: str) -> Resource | None:
         return self._resources_by_name.get(name)
 
     def with_dependencies(self, names: Iterable[str]) -> set[str]:
@@ -694,12 +695,12 @@ class Cluster:
     name: str
     key_file: str
     nodes: Mapping[str, NodeSpec]
-    links: Mapping[str, Union[LanLink, SerialLink, DiskLink]]
+    links: Mapping[str, LanLink | SerialLink | DiskLink]
     groups: Mapping[str, Group]
     timing: Timing = Timing()
     holders: Mapping[str, PassiveHolder] = field(default_factory=dict)
     recovery: Recovery = Recovery()
-    arbiter: Optional[PingArbiter] = None
+    arbiter: PingArbiter | None = None
     on_double_owner: str = "stop-both"  # or "yield"
     protection: Protection = Protection()
     fence: Mapping[str, tuple[FenceLevel, ...]] = field(default_factory=dict)  # by node

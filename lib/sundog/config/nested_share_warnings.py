@@ -3,7 +3,8 @@
 NFS refuses to share a directory above or below an active share of the same file system (libshare.c).
 """
 
-from typing import Callable, Iterable, Iterator, NamedTuple
+from collections.abc import Callable, Iterable, Iterator
+from typing import NamedTuple
 
 from sundog.config.fields import TablePath
 from sundog.config.schema_shapes import ParsedSection, ProblemCollector

@@ -1,7 +1,7 @@
 """Adds a node to the text of a configuration, with the site, the vote and the subnet that it needs."""
 
 from ipaddress import ip_address, ip_interface, ip_network
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog.config.fields import Address, Cidr
 from sundog.config.membership_edits import with_node
@@ -17,7 +17,7 @@ class NewNode(NamedTuple):
     name: str
     addresses: tuple[str, ...]
     site: str = ""  # if empty, that of the other nodes in its subnets
-    votes: Optional[int] = None
+    votes: int | None = None
     home_site: str = ""  # for the present nodes, if they have no site yet
     subnet: str = ""  # a routed subnet to add to `link`
     link: str = ""

@@ -6,7 +6,7 @@ The record tells the coordinator that the files are an operator's order, and not
 import contextlib
 import json
 import os
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog.atomic_files import write_atomically
 from sundog.config.model import Cluster
@@ -37,7 +37,7 @@ def save(var: str, change: OfflineChange) -> None:
     write_atomically(os.path.join(var, FILE), json.dumps(change._asdict()).encode())
 
 
-def load(var: str) -> Optional[OfflineChange]:
+def load(var: str) -> OfflineChange | None:
     with contextlib.suppress(OSError, ValueError, TypeError), open(os.path.join(var, FILE), "rb") as file:
         return OfflineChange(**json.load(file))
     return None

@@ -8,8 +8,10 @@ the console. A static method `nested_keys` may add keys of any shape, which are 
 
 import sys
 import typing
+from collections.abc import Callable, Mapping
 from dataclasses import MISSING, fields, replace
-from typing import Annotated, Any, Callable, ClassVar, Mapping, Union
+from types import UnionType
+from typing import Annotated, Any, ClassVar, Union
 
 from sundog._plugin_type import PluginType
 from sundog.config.fields import Assignment, Field, Name
@@ -91,7 +93,7 @@ def shape_for_annotation(hint: Any, where: str) -> Shape:
     args = typing.get_args(hint)
     if origin is Annotated:
         return shape_for_annotation(args[0], where)
-    if origin is Union and len(args) == 2 and args[1] is type(None):
+    if origin in (Union, UnionType) and len(args) == 2 and args[1] is type(None):
         return shape_for_annotation(args[0], where)
     if origin is tuple and len(args) == 2 and args[1] is Ellipsis:
         if isinstance(args[0], type) and issubclass(args[0], Assignment):

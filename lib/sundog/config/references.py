@@ -1,6 +1,7 @@
 """Lists where a configuration names its own objects, and renames an object together with all references to it."""
 
-from typing import Any, Iterator, NamedTuple, Sequence
+from collections.abc import Iterator, Sequence
+from typing import Any, NamedTuple
 
 from sundog.config.fields import Name
 from sundog.config.yaml_editor import Change, Step, parse_root, value_of, with_renames

@@ -4,8 +4,9 @@ All replacements are made in one pass, so two names can be swapped. Comments and
 """
 
 import re
+from collections.abc import Mapping
 from ipaddress import IPv4Address, IPv4Network, IPv6Address, IPv6Network, ip_address, ip_network
-from typing import Mapping, NamedTuple, Optional, Union
+from typing import NamedTuple
 
 from yaml.nodes import MappingNode, Node, ScalarNode
 
@@ -18,7 +19,7 @@ ADDRESS_PATTERN = (
     r"(?<![\w.])(?:\d{1,3}\.){3}\d{1,3}(?!\w|\.\d)|(?<![\w:])(?:[0-9a-fA-F]{0,4}:){2,7}[0-9a-fA-F]{0,4}(?![\w:])"
 )
 
-Network = Union[IPv4Network, IPv6Network]
+Network = IPv4Network | IPv6Network
 
 
 class OverlayResult(NamedTuple):
@@ -131,7 +132,7 @@ class Overlay:
         )
 
 
-def _parse_address(word: str) -> Optional[Union[IPv4Address, IPv6Address]]:
+def _parse_address(word: str) -> IPv4Address | IPv6Address | None:
     """Return the IP address, or None for text that only resembles one, such as a time of day or a MAC address."""
     try:
         return ip_address(word)

@@ -10,7 +10,6 @@ The source's `link` also counts without sites, because it may be the only link t
 """
 
 import math
-from typing import Optional
 
 from sundog.config.model import ReplicaRoute, Timing
 from sundog.config.replica_fields import MaxLoss, ReplicationLink, RoundInterval, TransferLimit
@@ -50,7 +49,7 @@ class RouteResolver:
         self._keys = keys
         self._entries = keys.record("standbys")
 
-    def find(self, key: str, source: str, standby: str) -> Optional[LocatedValue]:
+    def find(self, key: str, source: str, standby: str) -> LocatedValue | None:
         entry = self._find_entry(key, source, standby)
         return (self._entries.record(entry) if entry else self._keys).get(key)
 

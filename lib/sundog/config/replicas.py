@@ -4,8 +4,9 @@ The keys in `SETTINGS`, and the nested key `standbys`, say how the dataset is co
 are kept apart from the resource's parameters, so that they can change while the group is online.
 """
 
+from collections.abc import Iterator
 from dataclasses import replace
-from typing import Iterator, NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog._cautions import interrupting_users
 from sundog.config import shared_pools
@@ -64,7 +65,7 @@ def _replicas_of(group: str, spec: ParsedSection) -> Iterator[ConfiguredReplica]
             yield ConfiguredReplica(group, resource, keys)
 
 
-def build(group: str, spec: ParsedSection) -> Optional[ReplicaSpec]:
+def build(group: str, spec: ParsedSection) -> ReplicaSpec | None:
     replica = next(_replicas_of(group, spec), None)
     if replica is None:
         return None

@@ -5,7 +5,8 @@ the failure, so each risk makes the health `degraded` (health/assessment.py), an
 (config/load.py). Both name the one line of cluster.yaml that accepts it.
 """
 
-from typing import Iterable, Iterator, Mapping, NamedTuple, Optional
+from collections.abc import Iterable, Iterator, Mapping
+from typing import NamedTuple
 
 from sundog.config import lease_doubts
 from sundog.config.fault_tolerance import join_with_conjunction, voters
@@ -38,7 +39,7 @@ class UnacceptedRisk(NamedTuple):
     section: tuple[str, ...]  # the keys that lead to the mapping in which `line` belongs; empty for the top level
     line: str  # the line that accepts the risk, such as "unfenced_vms: accept"; "" if it cannot be accepted
     alternative: str  # how to remove the risk instead; "" if there is no way
-    group: Optional[str] = None
+    group: str | None = None
     is_refused: bool = False  # only a configuration that is already active may have it
 
     @property

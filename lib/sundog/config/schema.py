@@ -1,6 +1,6 @@
 """The schema of cluster.yaml, built from the shapes in config/schema_shapes.py."""
 
-from typing import Mapping
+from collections.abc import Mapping
 
 from sundog.config._timeout_limit import MAX_CLUSTER_TIMEOUT_S
 from sundog.config.fields import AbsPath, Address, Boolean, Duration, Name, Network, Word

@@ -8,8 +8,9 @@ that, it is as old as the section that contains it. `read` reports the format of
 """
 
 import re
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import field
-from typing import Any, Callable, Iterator, Mapping, NamedTuple, Optional, Sequence, Union
+from typing import Any, NamedTuple
 
 from yaml.nodes import MappingNode, Node, ScalarNode, SequenceNode
 
@@ -140,7 +141,7 @@ class Scalar:
 
     kind: type[Field]
 
-    def read(self, node: Node, report: ProblemCollector, path: str) -> Optional[Field]:
+    def read(self, node: Node, report: ProblemCollector, path: str) -> Field | None:
         if not isinstance(node, ScalarNode) or is_plain(node, NULL):
             report.say(
                 mark_of(node),
@@ -202,7 +203,7 @@ class Integer:
     high: int = 2**31 - 1
     since_above: tuple[tuple[int, int], ...] = ()
 
-    def read(self, node: Node, report: ProblemCollector, path: str) -> Optional[int]:
+    def read(self, node: Node, report: ProblemCollector, path: str) -> int | None:
         text = node.value if isinstance(node, ScalarNode) else ""
         digits = text[1:] if text.startswith("-") else text
         is_number = digits.isdecimal() and digits.isascii() and len(digits) <= 12
@@ -244,7 +245,7 @@ class ListOf:
     item: "Shape"
     least: int = 0
 
-    def read(self, node: Node, report: ProblemCollector, path: str) -> Optional[tuple[LocatedValue, ...]]:
+    def read(self, node: Node, report: ProblemCollector, path: str) -> tuple[LocatedValue, ...] | None:
         if not isinstance(node, SequenceNode):
             remedy = (
                 msg("write [{value}]", value=node.value)
@@ -275,7 +276,7 @@ class ListOrWord(ListOf):
     word: str = ""
     word_since: int = 1
 
-    def read(self, node: Node, report: ProblemCollector, path: str) -> Optional[tuple[LocatedValue, ...]]:
+    def read(self, node: Node, report: ProblemCollector, path: str) -> tuple[LocatedValue, ...] | None:
         if isinstance(node, ScalarNode) and node.value.lower() == self.word:
             report.require_format(self.word_since, path, self.word)
             return ()
@@ -333,7 +334,7 @@ class Section:
     one_of: tuple[str, ...] = ()
     since: int = 1
 
-    def read(self, node: Node, report: ProblemCollector, path: str) -> Optional[ParsedSection]:
+    def read(self, node: Node, report: ProblemCollector, path: str) -> ParsedSection | None:
         pairs = read_mapping(node, report, path, msg("with {keys}", keys=", ".join(self.keys)))
         if pairs is None:
             return None
@@ -398,7 +399,7 @@ class Named:
     least: int = 0
     names: type[Field] = Name
 
-    def read(self, node: Node, report: ProblemCollector, path: str) -> Optional[ParsedSection]:
+    def read(self, node: Node, report: ProblemCollector, path: str) -> ParsedSection | None:
         pairs = read_mapping(node, report, path, msg("of names"))
         if pairs is None:
             return None
@@ -438,7 +439,7 @@ class Typed:
 
     kinds: Mapping[str, Section]
 
-    def read(self, node: Node, report: ProblemCollector, path: str) -> Optional[ParsedSection]:
+    def read(self, node: Node, report: ProblemCollector, path: str) -> ParsedSection | None:
         pairs = read_mapping(node, report, path, msg("with 'type'"))
         if pairs is None:
             return None
@@ -478,7 +479,7 @@ class Switch:
     section: Section
     word_since: int = 1
 
-    def read(self, node: Node, report: ProblemCollector, path: str) -> Union[ParsedSection, str, None]:
+    def read(self, node: Node, report: ProblemCollector, path: str) -> ParsedSection | str | None:
         if isinstance(node, ScalarNode):
             report.require_format(self.word_since, path, node.value)
             if node.value.lower() in ("off", "no", "false"):
@@ -498,7 +499,7 @@ class Switch:
 class OnOff:
     """`on` or `off`, in any of YAML's spellings. The result is OFF or "on"."""
 
-    def read(self, node: Node, report: ProblemCollector, path: str) -> Optional[str]:
+    def read(self, node: Node, report: ProblemCollector, path: str) -> str | None:
         word = node.value.lower() if isinstance(node, ScalarNode) else ""
         if word in ("off", "no", "false", "on", "yes", "true"):
             return OFF if word in ("off", "no", "false") else "on"
@@ -510,7 +511,7 @@ class OnOff:
         return None
 
 
-Shape = Union[Scalar, Integer, ListOf, Section, Named, Typed, Switch, OnOff]
+Shape = Scalar | Integer | ListOf | Section | Named | Typed | Switch | OnOff
 
 
 def _without_rests_of_secrets(node: MappingNode, report: ProblemCollector, path: str) -> Iterator[tuple[Node, Node]]:
@@ -533,7 +534,7 @@ def _without_rests_of_secrets(node: MappingNode, report: ProblemCollector, path:
 
 def read_mapping(
     node: Node, report: ProblemCollector, path: str, expected: str
-) -> Optional[list[tuple[str, SourcePosition, Node]]]:
+) -> list[tuple[str, SourcePosition, Node]] | None:
     """Return the entries of a mapping, each key once. If the node is not a mapping, report that and return None."""
     if not isinstance(node, MappingNode):
         report.say(
@@ -593,7 +594,7 @@ def allowed_keys_hint(keys: Mapping[str, Key]) -> str:
     return msg("allowed here: {keys}", keys=", ".join(keys))
 
 
-def closest_match(word: str, known: Union[Sequence[str], Mapping[str, Any]]) -> str:
+def closest_match(word: str, known: Sequence[str] | Mapping[str, Any]) -> str:
     """Return the known word that is most similar to `word`, or an empty string if none is close."""
     import difflib
 

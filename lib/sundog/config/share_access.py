@@ -3,7 +3,8 @@
 That word is `access: all`. It is no parameter of the resource, so adding it restarts nothing.
 """
 
-from typing import Any, Mapping, Optional
+from collections.abc import Mapping
+from typing import Any
 
 from sundog.config.fields import Word
 from sundog.config.model import Cluster, Resource
@@ -44,14 +45,14 @@ def _describe(group: str, resource: str, example: str) -> tuple[str, str]:
     )
 
 
-def _is_unchanged(group: str, resource: Resource, active: Optional[Cluster]) -> bool:
+def _is_unchanged(group: str, resource: Resource, active: Cluster | None) -> bool:
     """Such a resource must not block a change, because `access` cannot be set until every node can read it."""
     before = active.groups[group].find_resource(resource.name) if active and group in active.groups else None
     return before is not None and before.params == resource.params
 
 
 def check(
-    top: ParsedSection, cluster: Cluster, active: Optional[Cluster], report: ProblemCollector
+    top: ParsedSection, cluster: Cluster, active: Cluster | None, report: ProblemCollector
 ) -> tuple[tuple[str, str], ...]:
     """Report each resource with neither an access list nor `access: all`. Return their groups and names."""
     unconfirmed = []
@@ -77,7 +78,7 @@ def check(
     return tuple(unconfirmed)
 
 
-def require_access_lists(cluster: Cluster, active: Optional[Cluster] = None) -> None:
+def require_access_lists(cluster: Cluster, active: Cluster | None = None) -> None:
     """Raise ConfigProblem for a resource that admits every client without the user's word, unless it does in `active`.
 
     This is for a new configuration that was parsed as leniently as an active one.

@@ -1,6 +1,6 @@
 """Validates the nfs-share resources that name a dataset, and so cover the shares of its property `sharenfs`."""
 
-from typing import Callable
+from collections.abc import Callable
 
 from sundog.config.nested_share_warnings import find_shared_dataset
 from sundog.config.schema_shapes import ParsedSection, ProblemCollector

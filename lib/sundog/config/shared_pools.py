@@ -4,8 +4,8 @@ The pool has a group of its own, because it stays imported to receive rounds whi
 """
 
 import json
+from collections.abc import Mapping
 from dataclasses import replace
-from typing import Mapping
 
 from sundog.config.model import Cluster, Group
 from sundog.config.replica_fields import ReplicatedDataset

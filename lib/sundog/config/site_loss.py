@@ -3,8 +3,9 @@
 Everything else is assumed to work. A vote whose site is unknown counts as lost in every case.
 """
 
+from collections.abc import Collection
 from dataclasses import replace
-from typing import Any, Collection, NamedTuple, Optional
+from typing import Any, NamedTuple
 
 from sundog.config.model import Cluster, DiskHolder, ZooKeeperHolder
 from sundog.config.sections import ping_tie_breaker
@@ -40,7 +41,7 @@ class SiteForecast(NamedTuple):
         return {"loss": {site: loss._asdict() for site, loss in self.loss.items()}, "wan": self.wan._asdict()}
 
 
-def forecast_site_losses(cluster: Cluster) -> Optional[SiteForecast]:
+def forecast_site_losses(cluster: Cluster) -> SiteForecast | None:
     """Return None unless the cluster has nodes at several sites."""
     if len(cluster.sites) < 2:
         return None

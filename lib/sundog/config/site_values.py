@@ -6,8 +6,9 @@ never checks an address that is down because the group runs at another site.
 
 import ipaddress
 import re
+from collections.abc import Mapping
 from dataclasses import replace
-from typing import Any, Mapping
+from typing import Any
 
 from sundog.config._resource_values import all_dependencies, has_dns_record, values_of_resource
 from sundog.config.fields import Address, Assignment, Cidr, Command, quoted

@@ -1,7 +1,8 @@
 """The size limits of a configuration, used by all code that reads, accepts or transfers one."""
 
 import json
-from typing import Any, Callable, Mapping, Optional
+from collections.abc import Callable, Mapping
+from typing import Any
 
 from sundog.config.install import FILE
 from sundog.config.script_files import file_bytes
@@ -57,7 +58,7 @@ def require_total_fits(new: Mapping[str, str], old: Mapping[str, str]) -> None:
         raise TooLarge(TOTAL_TOO_LARGE, SHRINK_REMEDY)
 
 
-def refusal_for_old_versions(new: Mapping[str, str], old: Mapping[str, str] = {}) -> Optional[TooLarge]:
+def refusal_for_old_versions(new: Mapping[str, str], old: Mapping[str, str] = {}) -> TooLarge | None:
     """Return an error if `new` has a file that would keep an earlier version from starting, unless `old` has it too."""
     for name, text in new.items():
         if size_of(text) > EARLIER_FILE_BYTES >= size_of(old.get(name, "")):

@@ -1,6 +1,6 @@
 """Encodes a resource's parameters as SMF property values, and checks their length."""
 
-from typing import Any, Optional
+from typing import Any
 
 from sundog.config.fields import FileName
 from sundog.kinds import CARRIED
@@ -39,7 +39,7 @@ def with_host_paths(value: Any) -> Any:
     return f"{CARRIED}/{value}" if isinstance(value, FileName) else value
 
 
-def length_problem(key: str, value: Any) -> Optional[tuple[str, str]]:
+def length_problem(key: str, value: Any) -> tuple[str, str] | None:
     """Return the problem and its remedy if the parameter is too long for svccfg. `key` names it in the message."""
     text = max(split_long_list(value), key=len) if is_long_list(value) else property_value(value)
     size = len(text.encode(errors="replace")) + text.count('"') + text.count("\\")

@@ -4,7 +4,7 @@ Code that waits for a start or a stop adds these times to its own default, so th
 resource does.
 """
 
-from typing import Callable, Iterable
+from collections.abc import Callable, Iterable
 
 from sundog.config.model import Cluster, Group, Resource
 

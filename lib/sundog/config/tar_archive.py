@@ -2,8 +2,9 @@
 
 import io
 import re
+from collections.abc import Mapping
 from pathlib import PurePosixPath
-from typing import TYPE_CHECKING, Mapping, Optional
+from typing import TYPE_CHECKING
 
 from sundog.config.fields import BadValue, quoted
 from sundog.config.install import FILE
@@ -51,7 +52,7 @@ def list_members(raw: bytes) -> list["TarInfo"]:
     return members
 
 
-def find_main_file(name: str, members: Mapping[PurePosixPath, "TarInfo"], file: str) -> Optional[PurePosixPath]:
+def find_main_file(name: str, members: Mapping[PurePosixPath, "TarInfo"], file: str) -> PurePosixPath | None:
     """Return the path of the topmost `file` in an archive. Raises BadValue if there are several, or if it is a link."""
     paths = sorted((path for path in members if path.name == file), key=lambda path: (len(path.parts), path))
     if not paths:

@@ -7,8 +7,8 @@ between.
 
 from bisect import bisect_left
 from collections import Counter
+from collections.abc import Iterator, Sequence
 from difflib import Match, SequenceMatcher
-from typing import Iterator, Optional, Sequence
 
 #: The largest product of two line counts that is passed to difflib: for whole texts, and for one piece.
 _SMALL_TEXTS = 1_000_000
@@ -94,7 +94,7 @@ def _anchors(old: Sequence[str], new: Sequence[str]) -> list[Pair]:
     pairs = [(index, places[line]) for index, line in enumerate(old) if line in places]
     ends: list[int] = []  # for each run length, the smallest index in `new` at which such a run ends
     lasts: list[int] = []  # for each run length, the index of the pair that ends that run
-    previous: list[Optional[int]] = []
+    previous: list[int | None] = []
     for number, (_, place) in enumerate(pairs):
         length = bisect_left(ends, place)
         previous.append(lasts[length - 1] if length else None)

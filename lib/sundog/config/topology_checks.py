@@ -5,7 +5,7 @@ Each check reports all problems that it finds.
 
 import ipaddress
 from itertools import combinations
-from typing import NamedTuple, Optional, Union
+from typing import NamedTuple
 
 from sundog.config._disk_link import MAX_NODES_ON_DISK_LINK
 from sundog.config.schema_shapes import ParsedSection, ProblemCollector
@@ -14,7 +14,7 @@ from sundog.config.sections.quorum_devices import check_quorum_devices, count_vo
 from sundog.config.validation_errors import WARNING, SourcePosition
 from sundog.messages import msg
 
-Net = Union[ipaddress.IPv4Network, ipaddress.IPv6Network]
+Net = ipaddress.IPv4Network | ipaddress.IPv6Network
 
 
 class NamedNet(NamedTuple):
@@ -45,7 +45,7 @@ class Topology:
         #: (node, network) -> the node's addresses in it
         self.node_addresses: dict[tuple[str, str], list[str]] = {}
 
-    def network_of(self, address: str) -> Optional[NamedNet]:
+    def network_of(self, address: str) -> NamedNet | None:
         ip = ipaddress.ip_address(address)
         return next((net for net in self.nets if ip in net.net), None)
 

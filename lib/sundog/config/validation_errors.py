@@ -1,6 +1,6 @@
 """Problems found in a configuration, with their positions, and the exception that carries them."""
 
-from typing import Any, NamedTuple, Optional
+from typing import Any, NamedTuple
 
 from sundog.errors import ConfigProblem
 from sundog.messages import join, msg
@@ -53,7 +53,7 @@ class Problem(NamedTuple):
 class ConfigError(ConfigProblem):
     """The configuration cannot be used. `problems` has all errors and warnings in the file's order."""
 
-    def __init__(self, problems: tuple[Problem, ...], said: Optional[str] = None) -> None:
+    def __init__(self, problems: tuple[Problem, ...], said: str | None = None) -> None:
         errors = [problem for problem in problems if problem.severity == ERROR]
         super().__init__(str(errors[0]) if errors else msg("the configuration cannot be used"), said=said)
         self.problems = problems

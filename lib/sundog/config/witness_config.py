@@ -8,9 +8,9 @@ An example:
       shop: {key_file: /etc/sundog/keys/shop}
 """
 
+from collections.abc import Mapping
 from dataclasses import field
 from pathlib import Path
-from typing import Mapping, Optional
 
 from sundog.config.fields import AbsPath, BadValue
 from sundog.config.load import read_text_file
@@ -48,7 +48,7 @@ class WitnessConfig:
     )  # the position of `listen` in witness.yaml
 
 
-def validate(text: str, name: str) -> tuple[Optional[WitnessConfig], tuple[Problem, ...]]:
+def validate(text: str, name: str) -> tuple[WitnessConfig | None, tuple[Problem, ...]]:
     """Return the settings, or None if there are errors, and all problems.
 
     `name` is the file name to use in messages.

@@ -11,8 +11,9 @@ they were written.
 
 import json
 import re
+from collections.abc import Sequence
 from functools import lru_cache
-from typing import Any, NamedTuple, Optional, Sequence, Union
+from typing import Any, NamedTuple
 
 from yaml.nodes import CollectionNode, MappingNode, Node, ScalarNode, SequenceNode
 
@@ -22,7 +23,7 @@ from sundog.errors import ConfigProblem
 from sundog.messages import msg
 from sundog.records import dataclass
 
-Step = Union[str, int]
+Step = str | int
 #: A path and its new value. None removes the entry.
 Change = tuple[Sequence[Step], Any]
 _BARE = re.compile(r"(?!(?:yes|no|on|off|true|false|null)$)(?:-?\d|[a-z/])(?:[\w./@+=% -]*[\w./%])?", re.I | re.A)
@@ -180,7 +181,7 @@ def path_at(node: Node, line: int, column: int) -> list[Step]:
     return [begun - 1 if head is child else str(head.value), *path_at(child, line, column)]
 
 
-def _plan_change(text: str, root: Node, wanted: Any, path: Sequence[Step], value: Any) -> Optional[_Splice]:
+def _plan_change(text: str, root: Node, wanted: Any, path: Sequence[Step], value: Any) -> _Splice | None:
     """Return the splice for one change, or None if there is nothing to do. Makes the same change in `wanted`."""
     parent, depth = _deepest(root, path)
     step = path[depth]
@@ -213,7 +214,7 @@ def _node_at(root: Node, path: Sequence[Step]) -> Node:
     return node
 
 
-def _outermost_flow(root: Node, path: Sequence[Step]) -> Optional[int]:
+def _outermost_flow(root: Node, path: Sequence[Step]) -> int | None:
     """Return the number of steps to the outermost collection in flow style that holds the entry, or None.
 
     A file that is in flow style as a whole, such as JSON, stays so.
@@ -280,7 +281,7 @@ def _entries(node: Node) -> list[tuple[Node, Node]]:
     return [(item, item) for item in node.value] if isinstance(node, SequenceNode) else []
 
 
-def _entry(node: Node, step: Step) -> Optional[tuple[Node, Node]]:
+def _entry(node: Node, step: Step) -> tuple[Node, Node] | None:
     """Return the entry for one step, or None. For a duplicate key this is the last entry, as in `value_of`."""
     if isinstance(node, MappingNode):
         return next((entry for entry in reversed(node.value) if entry[0].value == step), None)

@@ -5,7 +5,7 @@ YAML features that a configuration does not need are rejected: aliases, tags, mu
 """
 
 import re
-from typing import Any, Optional
+from typing import Any
 
 import yaml
 from yaml.nodes import Node
@@ -29,7 +29,7 @@ class RestrictedComposer(yaml.SafeLoader):
         super().__init__(text)
         self.depth = 0
 
-    def compose_node(self, parent: Optional[Node], index: Any) -> Node:
+    def compose_node(self, parent: Node | None, index: Any) -> Node:
         event = self.peek_event()  # type: ignore[no-untyped-call]
         if isinstance(event, yaml.AliasEvent) or getattr(event, "anchor", None):
             raise UnsupportedYaml(
@@ -121,7 +121,7 @@ PASTE_ARTIFACTS = (
 )
 
 
-def find_paste_artifact(text: str) -> Optional[tuple[SourcePosition, str, str]]:
+def find_paste_artifact(text: str) -> tuple[SourcePosition, str, str] | None:
     """Return the position, problem and remedy of a paste artifact. The parser often reports such an error elsewhere."""
     for pattern, what, remedy in PASTE_ARTIFACTS:
         match = pattern.search(text)

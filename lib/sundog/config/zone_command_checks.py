@@ -1,8 +1,8 @@
 """Validates the `exec` and `service` resources that run in a zone, and those that enter a zone by themselves."""
 
 import re
+from collections.abc import Mapping
 from functools import partial
-from typing import Mapping
 
 from sundog.config._resource_values import resource_values, zone_files
 from sundog.config.schema_shapes import ParsedSection, ProblemCollector

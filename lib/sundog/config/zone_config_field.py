@@ -1,6 +1,6 @@
 """The value type for a zone's configuration file, and the queries that validation makes about such a file."""
 
-from typing import Sequence
+from collections.abc import Sequence
 
 from sundog.config.fields import FileName
 

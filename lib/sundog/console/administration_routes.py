@@ -4,7 +4,8 @@ They require a login. A token cannot use them, or else it could create its own s
 """
 
 import time
-from typing import Any, Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping
+from typing import Any
 from urllib.parse import urlsplit
 
 from starlette.requests import Request

@@ -6,8 +6,9 @@ The coordinator that receives a request checks the rights.
 import asyncio
 import json
 import time
+from collections.abc import AsyncIterator, Mapping
 from contextlib import AsyncExitStack, suppress
-from typing import Any, AsyncIterator, Mapping
+from typing import Any
 
 from starlette.background import BackgroundTask
 from starlette.concurrency import run_in_threadpool

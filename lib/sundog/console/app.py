@@ -3,7 +3,7 @@
 import asyncio
 import socket
 import ssl
-from typing import Any, Optional
+from typing import Any
 
 import uvicorn
 from starlette.applications import Starlette
@@ -84,7 +84,7 @@ class _LimitedConnection(H11Protocol):
         self._request_timer = self.loop.call_later(REQUEST_TIMEOUT_S, self._abort_if_waiting)
         super().on_response_complete()
 
-    def connection_lost(self, exc: Optional[Exception]) -> None:
+    def connection_lost(self, exc: Exception | None) -> None:
         self._request_timer.cancel()
         super().connection_lost(exc)
 
@@ -123,7 +123,7 @@ class ConsoleServer(uvicorn.Server):
             for task in tasks:
                 task.cancel()
 
-    async def shutdown(self, sockets: Optional[list[socket.socket]] = None) -> None:
+    async def shutdown(self, sockets: list[socket.socket] | None = None) -> None:
         # Event streams never end on their own.
         for connection in list(self.server_state.connections):
             connection.transport.abort()

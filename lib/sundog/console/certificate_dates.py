@@ -1,7 +1,7 @@
 """Finds certificates that have expired, expire soon or are not valid yet."""
 
 import time
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 from asn1crypto import pem, x509
 
@@ -94,7 +94,7 @@ def check_trusted(path: str, now: float) -> list[CertificateIssue]:
     return [item for item in findings if item is not None]
 
 
-def _check_dates(name: str, validity: Validity, now: float, renewal: str, severity: str) -> Optional[CertificateIssue]:
+def _check_dates(name: str, validity: Validity, now: float, renewal: str, severity: str) -> CertificateIssue | None:
     """Check one certificate's dates. `severity` applies if it is invalid; one that expires soon is always a warning."""
     if now < validity.not_before:
         return CertificateIssue(

@@ -6,8 +6,9 @@ One subscription serves all browsers, and moves to another node if its node fail
 import asyncio
 import json
 import time
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
-from typing import Any, Callable, Mapping, Optional, Sequence
+from typing import Any
 
 from sundog.console.coordinator_connections import (
     Endpoint,
@@ -49,14 +50,14 @@ class ClusterFeed:
         self.name = name
         self.endpoints = endpoints
         self._changed = changed
-        self.status: Optional[Answer] = None  # the last status, kept while the cluster is unreachable
-        self.error: Optional[str] = msg("the console has just started, and has no reply from the cluster yet")
-        self._status_time: Optional[float] = None  # when it arrived, in seconds since 1970
+        self.status: Answer | None = None  # the last status, kept while the cluster is unreachable
+        self.error: str | None = msg("the console has just started, and has no reply from the cluster yet")
+        self._status_time: float | None = None  # when it arrived, in seconds since 1970
         self.serial = 0  # grows with each change
         self._current = endpoints[0]
         self._full_json: dict[str, bytes] = {}  # by language
         self._rights: dict[str, Rights] = {}
-        self._rights_requests: dict[str, tuple[float, "asyncio.Future[None]"]] = {}
+        self._rights_requests: dict[str, tuple[float, asyncio.Future[None]]] = {}
         self._request_slots = asyncio.Semaphore(MAX_CONCURRENT_REQUESTS)
         self._silent: list[Answer] = []
         self._silent_at = 0.0
@@ -66,7 +67,7 @@ class ClusterFeed:
         """Record that a browser follows this cluster."""
         self._viewed_at = time.monotonic()
 
-    def to_json(self, rights: Optional[Rights], language: str = ENGLISH) -> bytes:
+    def to_json(self, rights: Rights | None, language: str = ENGLISH) -> bytes:
         """Return the cluster's state as JSON, filtered for these rights. `rights` is None if they are unknown."""
         if rights is None:
             return self._json(language, None, self.error or msg("the cluster has not reported your rights yet"))
@@ -92,9 +93,7 @@ class ClusterFeed:
             rows.append({"node": row["node"], "silent_s": silent_s, "expires_in_s": expires_in_s, "groups": groups})
         return rows
 
-    def _json(
-        self, language: str, status: Optional[Answer], error: Optional[str], silent: Sequence[Answer] = ()
-    ) -> bytes:
+    def _json(self, language: str, status: Answer | None, error: str | None, silent: Sequence[Answer] = ()) -> bytes:
         health = status.get("health", UNKNOWN) if status and error is None else UNKNOWN
         cluster = {"name": self.name, "reachable": error is None, "error": error, "health": health, "status": status}
         extras = {"silent": silent, "status_time": self._status_time if status and error is not None else None}
@@ -132,7 +131,7 @@ class ClusterFeed:
         finally:
             cancel_tasks([answer])
 
-    def cached_rights(self, user: str) -> Optional[Rights]:
+    def cached_rights(self, user: str) -> Rights | None:
         """Return the user's rights as the cluster last reported them, or None if it never has.
 
         Expired rights are refreshed in the background.
@@ -146,20 +145,20 @@ class ClusterFeed:
             self._rights_requests[user] = time.monotonic(), asyncio.ensure_future(self._fetch_rights(user))
         return self._rights.get(user)
 
-    async def rights(self, user: str) -> Optional[Rights]:
+    async def rights(self, user: str) -> Rights | None:
         """Return the user's rights like `cached_rights`, but wait for a refresh that is under way."""
         self.cached_rights(user)
         if user in self._rights_requests and self.error is None:
             await asyncio.shield(self._rights_requests[user][1])
         return self._rights.get(user)
 
-    async def confirmed_rights(self, user: str) -> Optional[Rights]:
+    async def confirmed_rights(self, user: str) -> Rights | None:
         """Return the user's rights as the cluster reports them now, or None if it does not reply."""
         try:
             answer = await asyncio.wait_for(
                 self.ask({"op": "rights", "as_user": user}, RIGHTS_TIMEOUT_S), RIGHTS_TIMEOUT_S
             )
-        except (EndpointUnreachable, asyncio.TimeoutError):
+        except (TimeoutError, EndpointUnreachable):
             return None
         return self._store_rights(user, answer)
 
@@ -167,7 +166,7 @@ class ClusterFeed:
         with suppress(EndpointUnreachable):
             self._store_rights(user, await self._current.ask({"op": "rights", "as_user": user}, RIGHTS_TIMEOUT_S))
 
-    def _store_rights(self, user: str, answer: Answer) -> Optional[Rights]:
+    def _store_rights(self, user: str, answer: Answer) -> Rights | None:
         if not answer["ok"]:
             return None
         rights = Rights.from_plain(answer["rights"])
@@ -182,7 +181,7 @@ class ClusterFeed:
         recent = {user for user, (requested_at, _) in self._rights_requests.items() if requested_at > limit}
         self._rights = {user: rights for user, rights in self._rights.items() if user in recent}
 
-    def _publish(self, status: Optional[Answer], error: Optional[str]) -> None:
+    def _publish(self, status: Answer | None, error: str | None) -> None:
         if error is not None and self.error is None:
             self._forget_old_rights()
         if status is not self.status:

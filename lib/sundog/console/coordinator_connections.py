@@ -7,8 +7,9 @@ import asyncio
 import os
 import socket
 import ssl
+from collections.abc import AsyncIterator, Iterable, Mapping
 from contextlib import asynccontextmanager
-from typing import Any, AsyncIterator, Iterable, Mapping
+from typing import Any
 from urllib.parse import urlsplit
 
 from sundog import platforms
@@ -63,7 +64,7 @@ class Endpoint:
         """
         try:
             reader, writer = await asyncio.wait_for(self.connect(), CONNECT_TIMEOUT_S)
-        except (OSError, asyncio.TimeoutError) as error:
+        except (TimeoutError, OSError) as error:
             raise RequestNotSent(
                 msg("{name} does not respond: {error}", name=self.name, error=describe_error(error)), self.remedy
             ) from None
@@ -87,7 +88,7 @@ class Endpoint:
         """
         try:
             return await asyncio.wait_for(self._collect_reply(request), within_s)
-        except asyncio.TimeoutError:
+        except TimeoutError:
             raise EndpointUnreachable(
                 msg("{name} did not reply within {within_s:g} s", name=self.name, within_s=within_s), self.remedy
             ) from None
@@ -144,7 +145,7 @@ class RemoteEndpoint(Endpoint):
                 raise RequestNotSent(
                     msg("{name}: {error}", name=self.name, error=refusal.get("error")), str(refusal.get("remedy", ""))
                 )
-        except (OSError, EOFError, asyncio.LimitOverrunError, asyncio.TimeoutError) as error:
+        except (TimeoutError, OSError, EOFError, asyncio.LimitOverrunError) as error:
             raise EndpointUnreachable(
                 msg("{name} does not respond: {error}", name=self.name, error=describe_error(error)), self.remedy
             ) from None

@@ -3,7 +3,7 @@
 The texts of released versions never change. control/_legacy_replies.py adds the fields that such replies lack.
 """
 
-from typing import Iterator
+from collections.abc import Iterator
 
 from sundog.json_types import Answer
 from sundog.language.records import translate_record

@@ -3,7 +3,6 @@
 import asyncio
 import math
 import secrets
-from typing import Optional
 from urllib.parse import urlsplit
 
 from starlette.requests import Request
@@ -225,7 +224,7 @@ async def _read_unlocked_account(request: Request, candidate: Session) -> int:
     return state.uid
 
 
-async def _has_rights(console: ConsoleState, candidate: Session) -> Optional[bool]:
+async def _has_rights(console: ConsoleState, candidate: Session) -> bool | None:
     """Return whether the user has rights now, or None if only a cluster that does not reply could give them.
 
     Rights that a cluster reported earlier do not count, because they may have been revoked.

@@ -14,7 +14,6 @@ import socket
 import sys
 import time
 from pathlib import Path
-from typing import Optional
 
 from sundog.config.validation_errors import ERROR, ConfigError, Problem, SourcePosition
 from sundog.console import certificate_dates, settings, tls
@@ -224,7 +223,7 @@ def serve(path: str, background: bool) -> int:
     return OK
 
 
-def main(arguments: Optional[list[str]] = None) -> int:
+def main(arguments: list[str] | None = None) -> int:
     options = build_parser().parse_args(arguments)
     if options.check:
         return run_with_output("sundog-console", lambda: check_settings(options.config, options.json))

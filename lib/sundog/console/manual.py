@@ -7,8 +7,9 @@ the same. A page is rendered at its first request. Only the files that were list
 import posixpath
 import re
 import threading
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Any, Iterator, NamedTuple, Optional
+from typing import Any, NamedTuple
 
 import yaml
 from jinja2 import Environment, FileSystemLoader
@@ -70,7 +71,7 @@ class Manual:
         self.names = {**in_docs, **{path: name for path, name in TOP_LEVEL_PAGES.items() if (top / path).exists()}}
         self._sources = {name: path for path, name in self.names.items()}
         self._rendered: dict[str, bytes] = {}
-        self._contents: Optional[list[_Entry]] = None
+        self._contents: list[_Entry] | None = None
         self._lock = threading.Lock()
         environment = Environment(loader=FileSystemLoader(HERE / "templates"), autoescape=True)
         self._template = environment.get_template("manual.html")

@@ -3,8 +3,9 @@
 import asyncio
 import math
 from collections import Counter
+from collections.abc import Callable, Iterator, Mapping
 from datetime import datetime
-from typing import Any, Callable, Iterator, Mapping, Optional
+from typing import Any
 
 from prometheus_client.exposition import generate_latest
 from prometheus_client.metrics_core import GaugeMetricFamily
@@ -137,7 +138,7 @@ async def get_metrics(request: Request) -> Response:
     return Response(await asyncio.to_thread(generate_latest, scrape), media_type="text/plain; version=0.0.4")
 
 
-async def _fetch_parts(feed: ClusterFeed) -> Optional[Answer]:
+async def _fetch_parts(feed: ClusterFeed) -> Answer | None:
     """Return the cluster's current replies by operation, or None if it returns no status.
 
     A reply that has failed is None. An operation that the cluster does not offer has not failed, and is left out.
@@ -146,7 +147,7 @@ async def _fetch_parts(feed: ClusterFeed) -> Optional[Answer]:
     async def ask(op: str) -> Answer:
         try:
             return await asyncio.wait_for(feed.ask({"op": op}, SCRAPE_TIMEOUT_S), SCRAPE_TIMEOUT_S)
-        except (EndpointUnreachable, asyncio.TimeoutError):
+        except (TimeoutError, EndpointUnreachable):
             return {}
 
     if feed.error is not None:
@@ -168,7 +169,7 @@ class ScrapeCollector:
     It holds each cluster's replies by operation, or None if it is unreachable.
     """
 
-    def __init__(self, clusters: Mapping[str, Optional[Answer]]) -> None:
+    def __init__(self, clusters: Mapping[str, Answer | None]) -> None:
         self._clusters = clusters
 
     def collect(self) -> list[GaugeMetricFamily]:
@@ -183,7 +184,7 @@ class ScrapeCollector:
         return list(families.values())
 
 
-def _cluster_samples(parts: Optional[Answer]) -> Samples:
+def _cluster_samples(parts: Answer | None) -> Samples:
     yield "cluster_reachable", parts is not None
     if parts is None:
         return
@@ -277,7 +278,7 @@ def _without_unknown(status: Answer) -> Answer:
     return {**status, "nodes": nodes, "groups": status["groups"] if status["leader"] else {}}
 
 
-def _active_nodes(group: Answer) -> list[Optional[str]]:
+def _active_nodes(group: Answer) -> list[str | None]:
     """Return the nodes of a clone, or else the owner, which is None for a group without one."""
     return list(group.get("active_on") or [group["owner"]])
 

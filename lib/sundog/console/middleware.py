@@ -1,7 +1,5 @@
 """Middleware that checks each request's authentication, CSRF token and size, and adds security headers to responses."""
 
-from typing import Optional
-
 from starlette.datastructures import MutableHeaders
 from starlette.requests import ClientDisconnect, Request
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
@@ -133,7 +131,7 @@ def _max_body_bytes(path: str) -> int:
     return MAX_MESSAGE_BYTES if is_large else MAX_BODY_BYTES
 
 
-def _authenticate_token(request: Request) -> tuple[Optional[ApiToken], Optional[Session]]:
+def _authenticate_token(request: Request) -> tuple[ApiToken | None, Session | None]:
     """Return the request's bearer token if it has one, and the session of the user for whom that token acts."""
     scheme, _, given = request.headers.get("authorization", "").partition(" ")
     if scheme.lower() != "bearer":

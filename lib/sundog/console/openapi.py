@@ -1,6 +1,7 @@
 """Generates the OpenAPI description of the web API from the tables of operations and reply types."""
 
-from typing import Any, Mapping, Optional
+from collections.abc import Mapping
+from typing import Any, Optional
 
 from sundog.console._manual_search.route import MAX_QUERY_LENGTH
 from sundog.console.administration.issued_tokens import ACCESS_LEVELS

@@ -5,7 +5,6 @@ A console is listed only if its port accepts a connection, because most nodes ru
 
 import asyncio
 import time
-from typing import Optional
 
 from starlette.requests import Request
 from starlette.responses import Response
@@ -22,7 +21,7 @@ _REQUEST_TIMEOUT_S = 10.0
 
 
 def routes() -> list[Route]:
-    searches: dict[str, tuple[float, "asyncio.Future[list[Plain]]"]] = {}
+    searches: dict[str, tuple[float, asyncio.Future[list[Plain]]]] = {}
 
     async def list_consoles(request: Request) -> Response:
         console = get_console(request)
@@ -62,11 +61,11 @@ async def find_consoles(feed: ClusterFeed, port: int) -> list[Plain]:
     return found + [{"cluster": feed.name, "node": node, "url": url} for (node, _), url in zip(candidates, urls) if url]
 
 
-async def _probe(address: str, port: int) -> Optional[str]:
+async def _probe(address: str, port: int) -> str | None:
     """Return the URL of a console at this address, or None if nothing listens there."""
     try:
         _, writer = await asyncio.wait_for(asyncio.open_connection(address, port), _CONNECT_TIMEOUT_S)
-    except (OSError, asyncio.TimeoutError):
+    except (TimeoutError, OSError):
         return None
     writer.close()
     return f"https://[{address}]:{port}" if ":" in address else f"https://{address}:{port}"

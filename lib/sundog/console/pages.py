@@ -5,9 +5,10 @@ The static files are read at startup, so that the page still matches the running
 
 import hashlib
 import json
+from collections.abc import Callable, Mapping
 from functools import lru_cache, partial
 from pathlib import Path
-from typing import Any, Callable, Mapping
+from typing import Any
 
 from jinja2 import Environment, FileSystemLoader
 from starlette.requests import Request

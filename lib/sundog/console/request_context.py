@@ -3,10 +3,11 @@
 import asyncio
 import hmac
 import json
+from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
 from dataclasses import replace
 from ipaddress import ip_address
-from typing import Any, Awaitable, Callable, Mapping, Optional
+from typing import Any
 
 from starlette.requests import Request
 from starlette.responses import Response
@@ -107,7 +108,7 @@ class ConsoleState:
 
     async def follow_clusters(self) -> None:
         """Follow the present clusters until cancelled. Raise the error of a feed that fails."""
-        tasks: dict[ClusterFeed, "asyncio.Future[Any]"] = {}
+        tasks: dict[ClusterFeed, asyncio.Future[Any]] = {}
         discovery = asyncio.ensure_future(self._await_own_cluster())
         binding = asyncio.ensure_future(self.bind_tokens())
         try:
@@ -153,16 +154,16 @@ class ConsoleState:
             )
         return self.feeds[name]
 
-    def granted_rights(self, session: Session, cluster: Optional[str]) -> Rights:
+    def granted_rights(self, session: Session, cluster: str | None) -> Rights:
         """Return the rights that `oidc.rights` gives a person in a cluster, or with None, in all clusters alike."""
         provider = self.settings.provider
         return granted_rights(provider, session.memberships, cluster) if provider else Rights()
 
-    def cached_rights(self, session: Session, feed: ClusterFeed) -> Optional[Rights]:
+    def cached_rights(self, session: Session, feed: ClusterFeed) -> Rights | None:
         """Return the rights in one cluster without waiting, or None if the cluster has not reported them."""
         return self.granted_rights(session, feed.name) if session.memberships else feed.cached_rights(session.user)
 
-    async def rights(self, session: Session) -> dict[str, Optional[Rights]]:
+    async def rights(self, session: Session) -> dict[str, Rights | None]:
         """Return the user's rights by cluster, omitting clusters where the user has none.
 
         None means not yet reported.
@@ -175,7 +176,7 @@ class ConsoleState:
             if name in self.feeds and (rights is None or rights.has_any)
         }
 
-    async def rights_in(self, session: Session, feed: ClusterFeed) -> Optional[Rights]:
+    async def rights_in(self, session: Session, feed: ClusterFeed) -> Rights | None:
         """Return the rights in one cluster, or None if the cluster has not reported them."""
         return self.granted_rights(session, feed.name) if session.memberships else await feed.rights(session.user)
 

@@ -7,10 +7,11 @@ import os
 import re
 import ssl
 import time
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from ipaddress import ip_network
 from pathlib import Path
-from typing import Any, Callable, Mapping, NamedTuple, Optional
+from typing import Any, NamedTuple
 from urllib.parse import urlsplit
 
 from sundog.config.fields import AbsPath, Address, BadValue, Duration, Field, Name, Word
@@ -220,17 +221,17 @@ class ConsoleSettings:
     clusters: Mapping[str, list[Endpoint]] = field(default_factory=dict)
     address: str = "127.0.0.1"
     port: int = PORT
-    certificate: Optional[ssl.SSLContext] = None  # None: use the self-signed certificate
+    certificate: ssl.SSLContext | None = None  # None: use the self-signed certificate
     logins: tuple[str, ...] = (PASSWORD,)
     idle_s: float = 1800.0
     longest_s: float = 12 * 3600.0
-    provider: Optional[OidcProvider] = None
+    provider: OidcProvider | None = None
     tokens: tuple[ApiToken, ...] = ()
     proxies: tuple[str, ...] = ()
     #: Certificates that are invalid or expire soon. They fail `--check`, but do not keep the console from starting.
     certificate_problems: tuple[Problem, ...] = ()
     #: The networks in which a cluster may be added in the page. None: any ordinary address of another host.
-    cluster_networks: Optional[tuple[str, ...]] = None
+    cluster_networks: tuple[str, ...] | None = None
     state_directory: str = STATE_DIRECTORY
     #: On a host that is in no cluster yet: the control socket at which its coordinator will appear.
     awaited_control: str = ""

@@ -7,8 +7,8 @@ import re
 import socket
 import ssl
 import time
+from collections.abc import Sequence
 from ipaddress import ip_address
-from typing import Sequence
 
 from sundog import platforms
 from sundog.atomic_files import rename

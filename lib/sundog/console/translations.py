@@ -6,8 +6,9 @@ made from the reply as it is sent, so it holds nothing that the reader may not s
 """
 
 import re
+from collections.abc import Iterator, Mapping
 from contextvars import ContextVar
-from typing import Any, Iterator, Mapping
+from typing import Any
 
 from starlette.requests import Request
 

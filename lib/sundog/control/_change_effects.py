@@ -1,6 +1,7 @@
 """Says which resources a configuration change has stopped or left running, for the journal and the commands."""
 
-from typing import Any, Mapping
+from collections.abc import Mapping
+from typing import Any
 
 from sundog.messages import msg
 

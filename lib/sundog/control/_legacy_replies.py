@@ -9,7 +9,8 @@ The parser of the texts is imported only for such a reply, so that a command sta
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Iterable, cast
+from collections.abc import Iterable
+from typing import TYPE_CHECKING, cast
 
 if TYPE_CHECKING:
     from sundog.control.replies.common import StateCause

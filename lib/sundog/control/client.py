@@ -6,9 +6,9 @@ A `Control` holds only the socket's path. Every request opens its own connection
 from __future__ import annotations
 
 import os
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
-from socket import timeout
-from typing import TYPE_CHECKING, Any, Callable, Iterator, Mapping, NoReturn, Optional
+from typing import TYPE_CHECKING, Any, NoReturn
 
 from sundog import message_codec, platforms, runtime
 from sundog.control._legacy_replies import UPGRADED_OPERATIONS, add_missing_fields
@@ -52,7 +52,7 @@ class NoDaemon(SundogError):
 
     code = "no-coordinator"
 
-    def __init__(self, what: str, remedy: Optional[str] = None, absent: bool = False) -> None:
+    def __init__(self, what: str, remedy: str | None = None, absent: bool = False) -> None:
         super().__init__(what, platforms.current().commands.describe_start(True) if remedy is None else remedy)
         self.absent = absent
 
@@ -63,7 +63,7 @@ class Refused(SundogError):
     code = "refused"
 
     @classmethod
-    def from_answer(cls, answer: Mapping[str, Any], prefix: str = "") -> "Refused":
+    def from_answer(cls, answer: Mapping[str, Any], prefix: str = "") -> Refused:
         fields = answer.get("fields")
         return cls(
             prefix + str(answer.get("error", msg("refused"))),
@@ -91,7 +91,7 @@ class ReplyStream:
 
     def __init__(self, path: str, request: dict[str, Any], answer_s: float = REPLY_TIMEOUT_S) -> None:
         self.path = path
-        self._connection: Optional[Connection] = None
+        self._connection: Connection | None = None
         self._message_ids = message_codec.KEY in request
         self._is_upgraded = request.get("op") in UPGRADED_OPERATIONS
         with error_texts(self._message_ids):
@@ -114,7 +114,7 @@ class ReplyStream:
                 msg("{path}: {error}", path=path, error=strerror(error) if error.strerror else msg("no answer"))
             ) from error
 
-    def next(self, within_s: Optional[float]) -> Optional[dict[str, Any]]:
+    def next(self, within_s: float | None) -> dict[str, Any] | None:
         """Return the next reply, or None after `within_s` seconds. If `within_s` is None, wait without a limit.
 
         Raise `NoDaemon` if the connection is lost, and `Refused` if the reply is an error.
@@ -122,11 +122,11 @@ class ReplyStream:
         with error_texts(self._message_ids):
             return self._receive(within_s)
 
-    def _receive(self, within_s: Optional[float]) -> Optional[dict[str, Any]]:
+    def _receive(self, within_s: float | None) -> dict[str, Any] | None:
         assert self._connection is not None
         try:
             answer = self._connection.hear(within_s)
-        except timeout:
+        except TimeoutError:
             return None
         except MalformedReply as error:
             raise NoDaemon(
@@ -140,7 +140,7 @@ class ReplyStream:
             raise Refused.from_answer(answer)
         return add_missing_fields(answer) if self._is_upgraded else answer
 
-    def next_status(self, within_s: Optional[float]) -> Optional[ClusterStatus]:
+    def next_status(self, within_s: float | None) -> ClusterStatus | None:
         """Like `next`, for the operation `watch`."""
         return (self.next(within_s) or {}).get("status")
 
@@ -148,7 +148,7 @@ class ReplyStream:
         if self._connection is not None:
             self._connection.close()
 
-    def __enter__(self) -> "ReplyStream":
+    def __enter__(self) -> ReplyStream:
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -202,7 +202,7 @@ class Control:
         """With `brief`, the groups may lack details that the overview does not show."""
         return (self.ask(op="status", brief=True) if brief else self.ask(op="status"))["status"]
 
-    def running(self) -> Optional[ClusterStatus]:
+    def running(self) -> ClusterStatus | None:
         """Return the status, or None if no coordinator runs on this host."""
         try:
             return self.status()

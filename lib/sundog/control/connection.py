@@ -11,7 +11,8 @@ from sundog.messages import msg
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from typing import Any, Mapping
+    from collections.abc import Mapping
+    from typing import Any
 
 CONTROL = "/var/run/sundog/control"
 #: The name of a file beside the socket. While a timeout multiplier is active, it has a line "GROUP FACTOR" for each.

@@ -5,7 +5,8 @@ A reply may hold thousands of journal entries. Their messages are converted in b
 
 import asyncio
 import json
-from typing import Any, Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any
 
 from sundog import message_codec
 

@@ -5,7 +5,8 @@ control/replies/table.py has the type of each reply. Unknown fields of a request
 a later version.
 """
 
-from typing import Any, Callable, Mapping, NamedTuple
+from collections.abc import Callable, Mapping
+from typing import Any, NamedTuple
 
 from sundog.errors import SundogError
 from sundog.messages import msg

@@ -5,7 +5,8 @@ everything that neither this module nor `by_group` in the table of operations al
 these rules in daemon/_clients/authorisation.py.
 """
 
-from typing import TYPE_CHECKING, Any, Callable, Iterable, Mapping, NamedTuple, Optional, Sequence, cast
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, NamedTuple, cast
 
 from sundog import platforms
 from sundog.control import zone_view
@@ -292,7 +293,7 @@ def _name_subject(fields: Mapping[str, Any]) -> str:
     return ".".join(filter(None, (fields["group"], fields.get("name"))))
 
 
-def check_group_suspension(user: str, fields: Mapping[str, Any], author: Optional[str]) -> None:
+def check_group_suspension(user: str, fields: Mapping[str, Any], author: str | None) -> None:
     """Raise `Denied` unless the administrator of a single group may begin, end or override a suspension.
 
     `author` is the `by` of the present suspension, if there is one. An operator's suspension may protect work on the
@@ -335,7 +336,7 @@ def check_bounds(rights: Rights, fields: Mapping[str, Any]) -> None:
             raise BadRequest(msg("{key} is negative or too large", key=key))
 
 
-def filter_reply(rights: Rights, name: str, reply: Answer, group: str = "") -> Optional[Answer]:
+def filter_reply(rights: Rights, name: str, reply: Answer, group: str = "") -> Answer | None:
     """Return the part of a reply line that these rights may see, or None if they may see none of it.
 
     `group` is the field of the request.
@@ -442,7 +443,7 @@ def _hide_outside_reason(entry: Answer, rights: Rights) -> Answer:
     return entry if is_own or not rights.zones else {**entry, "reason": zone_view.OUTSIDE_WORK}
 
 
-def _filter_log_line(reply: Answer, groups: frozenset[str]) -> Optional[Answer]:
+def _filter_log_line(reply: Answer, groups: frozenset[str]) -> Answer | None:
     return reply if "entry" not in reply or reply["entry"].get("group") in groups else None
 
 
@@ -490,7 +491,7 @@ _STATUS_FILTERS = {
     "watch": _filter_status_reply,
     "node-statuses": _filter_node_statuses,
 }
-_GROUP_FILTERS: dict[str, Callable[[Answer, frozenset[str]], Optional[Answer]]] = {
+_GROUP_FILTERS: dict[str, Callable[[Answer, frozenset[str]], Answer | None]] = {
     "log": _filter_log_line,
     "clusterpro-names": _filter_clusterpro_names,
     "standbys": _filter_standbys,

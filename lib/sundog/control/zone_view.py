@@ -5,7 +5,8 @@ if the reply attributes it to one of the user's parts. No text is searched for n
 see whether it is hidden, could guess them.
 """
 
-from typing import Any, Callable, Mapping, Optional
+from collections.abc import Callable, Mapping
+from typing import Any
 
 from sundog.json_types import Answer
 from sundog.messages import msg
@@ -79,7 +80,7 @@ def _view_group(group: Answer, parts: frozenset[str], part_times: Mapping[str, s
     return view
 
 
-def _view_recent_figures(name: str, figures: Optional[Answer], part_times: Mapping[str, str]) -> Optional[Answer]:
+def _view_recent_figures(name: str, figures: Answer | None, part_times: Mapping[str, str]) -> Answer | None:
     """Figures that may include an earlier zone of that name are left out. The operation `availability` cuts them."""
     return figures if figures and is_part_older(name, figures["since"], part_times) else None
 
@@ -131,7 +132,7 @@ def _view_stops(stops: Mapping[str, Answer], parts: frozenset[str]) -> Answer:
     }
 
 
-def _view_problem(problem: Answer, groups: Mapping[str, Answer], zones: ZoneParts) -> Optional[Answer]:
+def _view_problem(problem: Answer, groups: Mapping[str, Answer], zones: ZoneParts) -> Answer | None:
     """Return a problem of the user's parts whole, and one of their group only if it interrupts them."""
     name = problem["group"]
     if name not in zones:
@@ -237,7 +238,7 @@ def _view_groups_without_standby(reply: Answer, zones: ZoneParts) -> Answer:
     return {**reply, "alone": {name: text if name in zones else reason for name, reason in reply["alone"].items()}}
 
 
-def _view_log_line(reply: Answer, zones: ZoneParts) -> Optional[Answer]:
+def _view_log_line(reply: Answer, zones: ZoneParts) -> Answer | None:
     if "entry" not in reply:
         return reply
     entry = view_entry(reply["entry"], zones)
@@ -255,7 +256,7 @@ GROUP_VIEWS: dict[str, Callable[[Answer, frozenset[str], Mapping[str, str]], Ans
     "method-logs": _view_method_logs,
 }
 #: The cluster-wide operations in whose replies the zone's group appears.
-CLUSTER_VIEWS: dict[str, Callable[[Answer, ZoneParts], Optional[Answer]]] = {
+CLUSTER_VIEWS: dict[str, Callable[[Answer, ZoneParts], Answer | None]] = {
     "availability": _view_availability,
     "incidents": lambda reply, zones: reply,  # incident/_zone_view.py builds them from the zone's own records
     "journal": _view_journal,

@@ -6,9 +6,10 @@ has lost its routers, it keeps its lease only for a grace, in which a short faul
 order. Claims 160 to 168 of docs/developer/timing.md have the argument. Times are seconds on this node's clock.
 """
 
+from collections.abc import Iterable, Mapping, Sequence
 from enum import Enum
 from math import inf
-from typing import Iterable, Mapping, NamedTuple, Optional, Sequence
+from typing import NamedTuple
 
 from sundog.core.member.reachability import RETURN_PATIENCE_S
 from sundog.core.messages import events
@@ -152,7 +153,7 @@ class LinkedQuorum:
                 connected.update(side)
         return node in connected
 
-    def judge(self, now: float, node: str, note: Optional[DiskNote]) -> Standing:
+    def judge(self, now: float, node: str, note: DiskNote | None) -> Standing:
         """Return the standing of another node, given its newest note."""
         if note is None or note.has_quorum or not self.has_quorum(now) or self._is_connected(now, node):
             return Standing.FULL

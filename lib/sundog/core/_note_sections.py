@@ -4,8 +4,9 @@ A frame comes out as it went in, or not at all. A ledger that the device has in 
 version that name it, because a slot has no room for a second ledger (claim 128 of docs/developer/timing.md).
 """
 
+from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import fields, replace
-from typing import Any, Callable, Collection, Iterable, Iterator, Optional, TypeVar, Union, cast
+from typing import Any, TypeVar, cast
 
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.frames import (
@@ -29,7 +30,7 @@ from sundog.core.messages.frames import (
 Kind = TypeVar("Kind")
 
 
-def _convert(value: Any, kind: type[Kind], **changes: Any) -> Kind:
+def _convert[Kind](value: Any, kind: type[Kind], **changes: Any) -> Kind:
     """Return the `kind` that has the value's fields of the same names, with these changes."""
     names = {field.name for field in fields(value)} & {field.name for field in fields(cast(Any, kind))}
     return kind(**{**{name: getattr(value, name) for name in names}, **changes})
@@ -62,7 +63,7 @@ def fill_section(section: NoteSection, frames: Collection[Body], is_stored: Call
     )
 
 
-def find_ledger(named_by: Union[Block, CarriedBlock], blocks: Iterable[Block]) -> Optional[Ledger]:
+def find_ledger(named_by: Block | CarriedBlock, blocks: Iterable[Block]) -> Ledger | None:
     """Return the ledger of a block that has the same ballot and version."""
     name = (named_by.bal, named_by.version)
     return next((block.ledger for block in blocks if block.ledger and (block.bal, block.version) == name), None)

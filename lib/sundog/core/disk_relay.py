@@ -10,9 +10,9 @@ like any others.
 """
 
 from collections import deque
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from math import inf
-from typing import Iterable, Mapping, Optional
 
 from sundog.core import _note_sections
 from sundog.core._linked_quorum import Standing
@@ -74,7 +74,7 @@ class _Correspondent:
     # the last numbered frames from it, by any path
     received: deque[tuple[_Run, type, int]] = field(default_factory=lambda: deque(maxlen=_REMEMBERED_FRAMES))
     last_notes: dict[str, tuple[_Run, float]] = field(default_factory=dict)  # by device: the run and the time
-    note: Optional[DiskNote] = None
+    note: DiskNote | None = None
     section: NoteSection = _NO_SECTION  # the part of `note` that is for this node
     read_at: float = -inf  # when `note` was first read
     linked_at: float = -inf  # when a link last brought the leader a heartbeat, or took a member's that was granted
@@ -88,7 +88,7 @@ class _Correspondent:
     overheard_at: float = -inf  # when a note last had frames for any node
 
 
-def _find_number(body: Optional[Body]) -> Optional[int]:
+def _find_number(body: Body | None) -> int | None:
     if isinstance(body, (Heartbeat, Grant)):
         return body.seq
     return body.request if isinstance(body, (Write, Blocks)) else None

@@ -2,8 +2,6 @@
 permits.
 """
 
-from typing import Optional
-
 from sundog.core.cause.state_words import describe_group_state
 from sundog.core.group import permits
 from sundog.core.group.failfast_deadline import FailfastDeadline
@@ -99,7 +97,7 @@ class GroupHandlers:
             state.now, state.ledger, until, self._agent.is_stopping, state.cluster.groups
         )
 
-    def _may_start_until(self, now: float) -> Optional[float]:
+    def _may_start_until(self, now: float) -> float | None:
         """Return the end of the lease under which groups may start here, or None if our ledger may be outdated."""
         if self._agent.fenced or self._has_start_from_before_break(now):
             return None

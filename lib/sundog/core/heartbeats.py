@@ -1,6 +1,6 @@
 """Runs a node's periodic work once per heartbeat interval, and builds and sends its heartbeats."""
 
-from typing import Mapping, Optional
+from collections.abc import Mapping
 
 from sundog.core.group import failure_rechecks
 from sundog.core.ledger import formats
@@ -39,7 +39,7 @@ class HeartbeatSender:
         self.next_at = float("-inf")
         self.unfit = decode_readiness(formats.SHOWN)
         self.rechecks: Mapping[str, Recheck] = {}
-        self.strays: Optional[tuple[StrayReport, ...]] = None
+        self.strays: tuple[StrayReport, ...] | None = None
         self.lost_networks: tuple[LostNetwork, ...] = ()
         self.has_panicked = False
         self.traits = state.boot.traits
@@ -191,7 +191,7 @@ class HeartbeatSender:
         }
 
 
-def _reduce_strays(reports: Optional[tuple[StrayReport, ...]], to: int) -> Optional[tuple[StrayReport, ...]]:
+def _reduce_strays(reports: tuple[StrayReport, ...] | None, to: int) -> tuple[StrayReport, ...] | None:
     if reports is None or not supports(to, Feature.STRAYS):
         return None
     return tuple(formats.reduce_to_format(report, to) for report in reports)

@@ -1,7 +1,7 @@
 """Runs the leader's duties on this node: planning, proposing ledger changes and granting leases."""
 
 from collections import deque
-from typing import Optional, Sequence
+from collections.abc import Sequence
 
 from sundog.core.heartbeats import HeartbeatSender
 from sundog.core.lead import fence_status, journal_entries
@@ -26,7 +26,7 @@ _MAX_EARLY_HEARTBEATS = 64  # two heartbeats from each of 32 nodes
 class LeaderHandlers:
     """Connects the voting layer with the `Leadership` that exists while this node leads."""
 
-    def __init__(self, state: NodeState, heartbeats: HeartbeatSender, measure: Optional[Measure] = None) -> None:
+    def __init__(self, state: NodeState, heartbeats: HeartbeatSender, measure: Measure | None = None) -> None:
         self._measure = measure
         self._state = state
         self.name = state.name

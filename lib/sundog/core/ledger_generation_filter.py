@@ -16,7 +16,6 @@ An abandoned generation supersedes none. Its frames are ignored too, and their s
 """
 
 from dataclasses import replace
-from typing import Optional
 
 from sundog.core.heartbeats import HeartbeatSender
 from sundog.core.lead.forced_quorum import Survivor
@@ -46,7 +45,7 @@ class GenerationFilter:
             set()
         )  # (node, boot ID) pairs that have been seen in our generation
         self._answered_at: dict[str, float] = {}  # node -> when it was last notified that the generations differ
-        self._entered_at: Optional[float] = None  # when this run of the coordinator began in the current generation
+        self._entered_at: float | None = None  # when this run of the coordinator began in the current generation
 
     def start(self, now: float) -> None:
         if self._entered_at is None:
@@ -87,7 +86,7 @@ class GenerationFilter:
             self._confirmed_boots.add((event.sender, event.boot_id))
         return True
 
-    def _screen_abandoned(self, now: float, sender: str, body: Body, theirs: Optional[int]) -> bool:
+    def _screen_abandoned(self, now: float, sender: str, body: Body, theirs: int | None) -> bool:
         """Learn of abandoned generations. Return whether the frame, or this node, belongs to one."""
         state = self._state
         former = state.former
@@ -299,7 +298,7 @@ class GenerationFilter:
         return store_ids
 
 
-def generation_of(body: Body) -> Optional[int]:
+def generation_of(body: Body) -> int | None:
     """Return the generation of a frame, or None if this kind of frame does not carry one."""
     if isinstance(body, Heartbeat):
         return body.generation

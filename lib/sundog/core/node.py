@@ -5,9 +5,9 @@ began it. The node applies the newly chosen ledger, the leader plans, the local 
 failfast deadline follows the lease. State that must be durable is stored before any frame is sent.
 """
 
+from collections.abc import Mapping
 from dataclasses import replace
 from math import inf
-from typing import Mapping, Optional
 
 from sundog.config.model import Cluster
 from sundog.core.disk_relay import DISK_LINK_PREFIX, DiskRelay
@@ -59,7 +59,7 @@ class Node:
     """
 
     def __init__(
-        self, cluster: Cluster, name: str, boot: events.Boot, stored: VoteState, measure: Optional[Measure] = None
+        self, cluster: Cluster, name: str, boot: events.Boot, stored: VoteState, measure: Measure | None = None
     ) -> None:
         state = self._state = NodeState(cluster, name, boot, stored)
         self.name = name
@@ -100,7 +100,7 @@ class Node:
         return self._state.ledger
 
     @property
-    def leader(self) -> Optional[str]:
+    def leader(self) -> str | None:
         """The leader, as far as this node knows."""
         return self._state.leader
 
@@ -115,7 +115,7 @@ class Node:
         return self._agent.unsure
 
     @property
-    def lease_until(self) -> Optional[float]:
+    def lease_until(self) -> float | None:
         """The end of this node's last lease, or None if it has had no lease since its coordinator started."""
         return self._following.lease_until
 
@@ -167,7 +167,7 @@ class Node:
         """Return the nodes that have a quorum on their links, if this node has no link to them."""
         return sorted(self._state.linked_quorum.list_other_side(now))
 
-    def find_carrier(self, now: float, node: str) -> Optional[str]:
+    def find_carrier(self, now: float, node: str) -> str | None:
         """Return the node or quorum device through which `node` is heard, if that is the only way."""
         return self.links.find_carrier(now, self._peers, node)
 
@@ -178,7 +178,7 @@ class Node:
         """
         return self.links.states(now, self._peers, node)
 
-    def leader_view(self, now: float) -> Optional[LeaderView]:
+    def leader_view(self, now: float) -> LeaderView | None:
         """Return the view from which this node plans, or None if it is not the leader."""
         leadership = self._state.leadership
         return (
@@ -229,11 +229,11 @@ class Node:
         leadership = self._state.leadership
         return leadership is not None and fence_status.boot_key(node, boot_id) in leadership.proofs.ordered
 
-    def fence_verification(self, node: str) -> Optional[Verification]:
+    def fence_verification(self, node: str) -> Verification | None:
         """Return whether a power loss of `node` would be acted on before its lease expires, if this node knows."""
         return self._proofs.verification_of(node)
 
-    def build_reset_announcement(self) -> Optional[AnnounceReset]:
+    def build_reset_announcement(self) -> AnnounceReset | None:
         """Return the effect that should precede a reset of this host which the core has not ordered, if any."""
         return self._proofs.build_announcement()
 

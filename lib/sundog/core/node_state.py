@@ -1,7 +1,7 @@
 """The state that the parts of a node share: configuration, ledger, vote, lease and the effects of the current step."""
 
+from collections.abc import Iterable
 from dataclasses import replace
-from typing import Iterable, Optional
 
 from sundog.config.model import Cluster
 from sundog.core._linked_quorum import LinkedQuorum
@@ -42,10 +42,10 @@ class NodeState:
         self.digest = cluster.digest
         self.timing = cluster.timing
         self.ledger: Ledger = stored.ledger
-        self.leadership: Optional[Leadership] = None
+        self.leadership: Leadership | None = None
         self.now = float("-inf")  # time of the last step
         self.is_evicted = False  # the host resets itself, because the cluster has continued without it
-        self.inherited_deadline: Optional[float] = None  # as in `Adopted`
+        self.inherited_deadline: float | None = None  # as in `Adopted`
         self.out: list[Effect] = []
         self.links = LinkMonitor(name, cluster)
         self.peers = Membership(cluster.nodes, cluster.timing.timeout_s)
@@ -68,7 +68,7 @@ class NodeState:
         self._update_timing()
 
     @property
-    def leader(self) -> Optional[str]:
+    def leader(self) -> str | None:
         """The leader, as far as this node knows."""
         if self.voting.is_leading(self.now):
             return self.name

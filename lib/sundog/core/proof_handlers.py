@@ -1,7 +1,5 @@
 """Collects proof that another node's boot has ended before its lease, and hands it to the leader (rules 22 and 23)."""
 
-from typing import Optional
-
 from sundog.config.sections.fencing import must_reach
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.member import reset_announcements
@@ -43,7 +41,7 @@ class ProofHandlers:
             and not any(voters.ARBITER in voter_set for voter_set in voters.active_sets(state.ledger, {}))
         )
 
-    def verification_of(self, node: str) -> Optional[Verification]:
+    def verification_of(self, node: str) -> Verification | None:
         """Return whether a device of this node is verified, or None if other nodes verify it, or if it is no member."""
         state = self._state
         levels = state.cluster.fence.get(node, ())
@@ -111,7 +109,7 @@ class ProofHandlers:
         for end in (*self._resets.ended_boots(now, state.timing), *self._power.ended_boots(now, state.timing)):
             leadership.record_boot_end(now, end)
 
-    def build_announcement(self) -> Optional[AnnounceReset]:
+    def build_announcement(self) -> AnnounceReset | None:
         """Return the effect that announces a reset of this host, or None if no node could make use of it.
 
         A host that may have been paused past its lease must not lose time before its reset.

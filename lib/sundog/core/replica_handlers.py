@@ -1,7 +1,5 @@
 """Connects a node's replicated groups (core/replica/local_replica.py) with its ledger, agent and heartbeats."""
 
-from typing import Optional
-
 from sundog.config.model import Cluster
 from sundog.core.ledger.ledger import NEW_ENTRY, Ledger
 from sundog.core.messages import events
@@ -19,16 +17,16 @@ class ReplicaHandlers:
     def __init__(self, state: NodeState) -> None:
         self._state = state
         self._replicas: dict[str, LocalReplica] = {}
-        self._selected_by: tuple[Optional[Ledger], Optional[Cluster]] = (None, None)
+        self._selected_by: tuple[Ledger | None, Cluster | None] = (None, None)
         self._statuses: dict[str, ReplicaStatus] = {}
         self.not_ready: dict[str, str] = {}  # the groups whose pool is suspended, as in Heartbeat.not_ready
         self._followed: tuple[object, ...] = ()  # the inputs of the last `_follow`
         self._follow_again_at = float("-inf")
         self._are_orders_due = False
         self._is_ledger_confirmed = False
-        self._orders: Optional[tuple[ReplicaOrder, ...]] = None
+        self._orders: tuple[ReplicaOrder, ...] | None = None
         #: The leader must learn of a change at once, because an operator may already see it in the status.
-        self.copy_states: list[Optional[str]] = []
+        self.copy_states: list[str | None] = []
 
     def on_replicas_reported(self, now: float, event: events.ReplicasReported) -> None:
         without_pool = {name for name, replica in self._replicas.items() if replica.lacks_pool}

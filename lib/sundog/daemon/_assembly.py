@@ -2,8 +2,9 @@
 
 import functools
 import os
+from collections.abc import Callable, Mapping
 from concurrent.futures import Executor
-from typing import Callable, Mapping, Protocol
+from typing import Protocol
 
 from sundog.config.model import Cluster
 from sundog.core.ledger._features import Feature, supports

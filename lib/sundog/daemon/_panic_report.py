@@ -1,8 +1,8 @@
 """Tells the core if a kernel panic has ended this host's previous boot (core/recovery/_host_losses.py)."""
 
 import asyncio
+from collections.abc import Callable
 from contextlib import suppress
-from typing import Callable
 
 from sundog.core.messages.events import PanicFound
 from sundog.daemon.coordinator_interface import Coordinator

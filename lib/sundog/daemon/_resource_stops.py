@@ -6,9 +6,10 @@ for a unit wins, and is repeated until a leader has answered it. The unit counts
 
 import asyncio
 import math
+from collections.abc import Collection
 from contextlib import suppress
 from functools import partial
-from typing import Collection, Optional, Protocol
+from typing import Protocol
 
 from sundog import platforms, runtime
 from sundog.config.model import Group, Resource
@@ -127,7 +128,7 @@ class ResourceStops:
 
     # ---- commands to the service manager
 
-    def take_disable(self, unit: Unit) -> Optional[SundogError]:
+    def take_disable(self, unit: Unit) -> SundogError | None:
         """Take an operator's disabling of a unit as a request to stop its resource. Return the refusal, if any."""
         group = self._daemon.group_runner.snapshots.latest[unit.group].group
         refusal = find_refusal(group, unit.resource, True, self._daemon.node.ledger)
@@ -194,7 +195,7 @@ class ResourceStops:
         """Check each resource by itself, because a zone can make the check of a resource in it hang."""
         daemon = self._daemon
         due_at: dict[Unit, float] = {}
-        checked_in: dict[Unit, Optional[UnitStatus]] = {}  # the state of each unit at its last check
+        checked_in: dict[Unit, UnitStatus | None] = {}  # the state of each unit at its last check
 
         async def check(unit: Unit, next_at: float) -> None:
             await self._record_halt(unit)

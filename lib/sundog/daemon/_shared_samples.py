@@ -4,7 +4,8 @@ There is no timer: only a request starts a measurement, so a node that nobody wa
 """
 
 import asyncio
-from typing import Any, Callable, NamedTuple, TypeVar, cast
+from collections.abc import Callable
+from typing import Any, NamedTuple, TypeVar, cast
 
 from sundog.daemon.tasks import in_thread
 
@@ -47,7 +48,7 @@ class SharedSamples:
         if not sample.result.done():
             await asyncio.wait({sample.result}, timeout=max(sample.began + wait_s - now, 0))
         if not sample.result.done():
-            raise asyncio.TimeoutError
+            raise TimeoutError
         if error := sample.result.exception():
             raise error.with_traceback(None)
         return cast(Result, sample.result.result())

@@ -6,10 +6,11 @@ may be the remains of a revocation.
 """
 
 import asyncio
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
-from typing import Callable, Optional, Protocol, Sequence
+from typing import Protocol
 
 from sundog import polling
 from sundog.control.rights import Denied
@@ -46,7 +47,7 @@ class ClusterRights:
         self._on_changed = on_changed
         self._alarm = Alarm(daemon.loop)
         self._followed: object = None
-        self._result: Optional[RightsResult] = None
+        self._result: RightsResult | None = None
         self._has_seen_leaders_ledger = False
         self._has_adopted = False
         self._change_lock = asyncio.Lock()  # usermod replaces the whole list of a user

@@ -6,7 +6,7 @@ of its own (daemon/coordinator_interface.py).
 
 import asyncio
 import os
-from typing import Callable, Mapping, Optional
+from collections.abc import Callable, Mapping
 
 from sundog.alertd.status_report import LatestReport
 from sundog.config.model import Cluster
@@ -141,7 +141,7 @@ class Daemon(LocalNode):
         boot: events.Boot,
         store: VoteStore,
         journal: AuditedJournal,
-        terminate: Callable[[Optional[SundogError]], None],
+        terminate: Callable[[SundogError | None], None],
         before_effects: Callable[[], None],
     ) -> None:
         super().__init__(
@@ -310,7 +310,7 @@ class Daemon(LocalNode):
     def network_changed(self) -> None:
         self.readiness.network_changed()
 
-    def find_verdict(self, group: str) -> Optional[Verdict]:
+    def find_verdict(self, group: str) -> Verdict | None:
         return self.service_verdicts.find_verdict(group)
 
     def list_start_errors(self, group: str) -> Mapping[str, StartError]:

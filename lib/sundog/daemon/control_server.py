@@ -12,8 +12,9 @@ import resource
 import traceback
 from abc import ABC, abstractmethod
 from collections import Counter
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from typing import Any, Collection, Iterator, Mapping, Optional, Sequence
+from typing import Any
 
 from sundog import message_codec, platforms, runtime
 from sundog.config.size_limits import MAX_MESSAGE_BYTES
@@ -65,17 +66,17 @@ class BaseControlServer(ABC):
         self.daemon = daemon
         self.journal = journal
         self.callers = CallerDirectory(loop, self._derive_rights)
-        self._server: Optional[asyncio.AbstractServer] = None
+        self._server: asyncio.AbstractServer | None = None
         self._clients = TaskSet(loop, "a client of the control socket")
-        self._watchers: "list[asyncio.Event]" = []
-        self._wake_timer: Optional[asyncio.TimerHandle] = None
+        self._watchers: list[asyncio.Event] = []
+        self._wake_timer: asyncio.TimerHandle | None = None
         self._status_built_at = float("-inf")
         self._mark: object = None
         self._status_cpu_s = 0.0  # CPU time that the last status for a watcher took
         self._closing = False
         self._followers = self._connected = 0
-        self._users: "Counter[int]" = Counter()  # connections by uid, without root's
-        self._denials: "tuple[int, Counter[str]]" = (0, Counter())  # minute, and denials per user in it
+        self._users: Counter[int] = Counter()  # connections by uid, without root's
+        self._denials: tuple[int, Counter[str]] = (0, Counter())  # minute, and denials per user in it
         self._rate_limiter = RateLimiter(loop.time)
         self._throttle_lock = asyncio.Lock()
         self._status_lock = asyncio.Lock()
@@ -402,7 +403,7 @@ class ControlServer(BaseControlServer):
                 for suspension in list_active(self.daemon.node.ledger.maintenance.get(record_key(subject)))
             ]
 
-        def find_stopper(group: str, name: str) -> Optional[str]:
+        def find_stopper(group: str, name: str) -> str | None:
             record = self.daemon.node.ledger.groups.get(group, NEW_ENTRY).stop_records.get(name)
             return record.by if record else None
 

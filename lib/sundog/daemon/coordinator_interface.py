@@ -5,7 +5,8 @@ protocol lists exactly what the component uses, and mypy refuses any other acces
 """
 
 import asyncio
-from typing import Any, Coroutine, Mapping, Protocol
+from collections.abc import Coroutine, Mapping
+from typing import Any, Protocol
 
 from sundog.config.model import Cluster
 from sundog.core.messages import events

@@ -1,7 +1,8 @@
 """Carries out the core's effects, by passing each one to the responsible component of the coordinator."""
 
+from collections.abc import Callable
 from dataclasses import replace
-from typing import Any, Callable, Optional, Protocol
+from typing import Any, Protocol
 
 from sundog.core.messages import effects, events
 from sundog.core.messages.effects import SetReplicaOrders
@@ -30,7 +31,7 @@ class EffectContext(ResetContext, StartCheckContext, Protocol):
     quorum_devices: QuorumDevices
     rollout: ConfigRollout
     store: VoteStore
-    terminate: Callable[[Optional[SundogError]], None]
+    terminate: Callable[[SundogError | None], None]
 
     def set_replica_orders(self, orders: SetReplicaOrders) -> None: ...
 

@@ -7,7 +7,8 @@ monotonic.
 
 import asyncio
 from collections import deque
-from typing import Callable, Optional, Protocol, Sequence
+from collections.abc import Callable, Sequence
+from typing import Protocol
 
 from sundog import runtime
 from sundog.config.model import Cluster
@@ -71,7 +72,7 @@ class EventLoop:
         self._is_started = False
         self._is_processing = False
         self._closed = False
-        self._tick: Optional[asyncio.TimerHandle] = None
+        self._tick: asyncio.TimerHandle | None = None
 
     def start(self, adopted: events.Adopted) -> None:
         """Run the core's first step, which tells it the groups that run here, and then those of earlier events."""

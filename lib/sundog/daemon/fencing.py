@@ -5,8 +5,9 @@ limits the logins, identifies guests, and retries a failed power-on.
 """
 
 import asyncio
+from collections.abc import Awaitable, Callable, Coroutine, Mapping
 from functools import partial
-from typing import Any, Awaitable, Callable, Coroutine, Mapping, Optional
+from typing import Any
 
 from sundog._interfaces.fence_type import load_fence_type_or_defaults
 from sundog.config.model import Cluster, FenceLevel
@@ -80,13 +81,13 @@ class Fencer:
         submit: Callable[[Event], None],
         log: Log,
         start_task: Callable[[Coroutine[Any, Any, None]], None],
-        open_device: Optional[DeviceOpener] = None,
+        open_device: DeviceOpener | None = None,
         *,
-        verification_of: Callable[[str], Optional[Verification]],
+        verification_of: Callable[[str], Verification | None],
         is_ordered: Callable[[str, str], bool],
         reports: Callable[[], Mapping[str, NodeReport]],
         node_uuids: Callable[[], Mapping[str, str]],
-        delegate: Callable[[Fence], Awaitable[Optional[FenceDone]]],
+        delegate: Callable[[Fence], Awaitable[FenceDone | None]],
         findings: SharedFindings,
         has_quorum: Callable[[], bool],
     ) -> None:
@@ -146,7 +147,7 @@ class Fencer:
     async def fence_for_leader(self, order: Fence, is_needed: Callable[[], bool]) -> FenceDone:
         """Fence a neighbour for a leader at another site, and return the result."""
         self._log_once(order, 0, "FENCING", msg("fencing {node}: {reason}", node=order.node, reason=order.reason))
-        result: "asyncio.Future[FenceDone]" = self.loop.create_future()
+        result: asyncio.Future[FenceDone] = self.loop.create_future()
         self.start_task(self._try_levels(order, is_needed, result.set_result))
         return await asyncio.shield(result)
 

@@ -5,8 +5,9 @@ checks begin during a stop that cannot be aborted, so that their result is known
 """
 
 import asyncio
+from collections.abc import Callable
 from functools import partial
-from typing import Callable, Protocol
+from typing import Protocol
 
 from sundog.config.model import Group
 from sundog.core.ledger.ledger import NEW_ENTRY

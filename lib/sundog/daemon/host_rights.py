@@ -8,8 +8,9 @@ node. It is therefore in neither /var/sundog, which has its own file system, nor
 """
 
 import json
+from collections.abc import Collection, Sequence
 from contextlib import suppress
-from typing import Collection, NamedTuple, Optional, Sequence
+from typing import NamedTuple
 
 from sundog.atomic_files import write_atomically
 from sundog.control.operation_table import MANAGE
@@ -44,7 +45,7 @@ def list_revoked_authorisations(scope: str, name: str) -> list[str]:
     return list_zone_authorisations(name) if scope == ZONE else [name_authorisation(scope, name)]
 
 
-def parse_authorisation(authorisation: str) -> Optional[tuple[str, str]]:
+def parse_authorisation(authorisation: str) -> tuple[str, str] | None:
     """Return the scope and the name of the right, or None if `sundog allow` grants no such authorisation."""
     prefix, _, name = authorisation.partition("/")
     for scope, scoped in _SCOPED_AUTHORISATIONS.items():
@@ -123,7 +124,7 @@ class HostRights:
         granted = self.list_granted(subjects) if changes else granted
         return RightsResult(granted, frozenset(applied), changes, errors, frozenset(missing))
 
-    def _apply_record(self, record: RightRecord) -> Optional[bool]:
+    def _apply_record(self, record: RightRecord) -> bool | None:
         """Return whether the host has changed, or None if it has no such account."""
         if not self._accounts.has_account(record.user):
             return None

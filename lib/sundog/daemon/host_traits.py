@@ -2,7 +2,6 @@
 
 import asyncio
 from contextlib import suppress
-from typing import Optional
 
 from sundog.config import lease_doubts
 from sundog.config.host_review import is_solaris_host
@@ -27,7 +26,7 @@ class HostIdentifier:
 
     def __init__(self, daemon: Coordinator) -> None:
         self._daemon = daemon
-        self.machine: Optional[VirtualMachine] = None
+        self.machine: VirtualMachine | None = None
 
     async def identify(self) -> None:
         """Ask until the host answers. The start of the coordinator cannot wait for that, because a lease is running."""

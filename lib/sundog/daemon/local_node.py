@@ -1,7 +1,8 @@
 """This node's identity and core, and the services that all components of its coordinator share."""
 
 import asyncio
-from typing import Any, Callable, Coroutine, Mapping, Optional
+from collections.abc import Callable, Coroutine, Mapping
+from typing import Any
 
 from sundog.config.model import Cluster
 from sundog.core.cause import codes
@@ -89,7 +90,7 @@ class LocalNode:
         """Run a coroutine as a background task. If it fails, the daemon ends."""
         self._tasks.start_task(work)
 
-    def lease(self) -> Optional[float]:
+    def lease(self) -> float | None:
         """Return when this node's lease ends, or None if this node's ledger does not list this boot as a member."""
         return self.node.lease_until if join.is_member(self.name, self.boot.boot_id, self.node.ledger) else None
 

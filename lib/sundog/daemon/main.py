@@ -12,8 +12,9 @@ import os
 import signal
 import sys
 import traceback
+from collections.abc import Mapping
 from dataclasses import replace
-from typing import Any, Mapping, Optional
+from typing import Any
 
 from sundog import platforms, resource, runtime
 from sundog.alert.syslog import Syslog
@@ -92,7 +93,7 @@ class DaemonRun:
     signals: tuple[int, ...] = (signal.SIGTERM, signal.SIGINT)
 
     def __init__(
-        self, paths: DaemonPaths, host: HostOperations, types: Mapping[str, type], name: Optional[str] = None
+        self, paths: DaemonPaths, host: HostOperations, types: Mapping[str, type], name: str | None = None
     ) -> None:
         paths.create_directories()
         self.paths = paths
@@ -160,8 +161,8 @@ class DaemonRun:
         self.journal = AuditedJournal(os.path.join(paths.var, "journal"), log_line)
         self.manager_pool = runtime.current().create_pool(_MANAGER_THREADS, "manager")
         self.slow_pool = runtime.current().create_pool(1, "slow")
-        self.exit_reason: Optional[SundogError] = None
-        self.crash: Optional[BaseException] = None
+        self.exit_reason: SundogError | None = None
+        self.crash: BaseException | None = None
         self._accept_logged_at = float("-inf")
 
     async def serve(self, keeps_reserve: bool = False) -> int:
@@ -370,7 +371,7 @@ class DaemonRun:
 
     # ---- shutdown
 
-    def _terminate(self, reason: Optional[SundogError]) -> None:
+    def _terminate(self, reason: SundogError | None) -> None:
         self.exit_reason = reason
         self.ended.set()
 
@@ -417,7 +418,7 @@ class DaemonRun:
             self.shutdown.begin()
 
 
-def main(arguments: Optional[list[str]] = None) -> int:
+def main(arguments: list[str] | None = None) -> int:
     if arguments or len(sys.argv) > 1:
         log_line("takes no arguments: all settings are in /etc/sundog/cluster.yaml; see 'sundogd --help'")
         return USAGE

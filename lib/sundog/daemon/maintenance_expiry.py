@@ -4,8 +4,8 @@ The clocks of hosts can differ, and can be set. The period then ends earlier or 
 clock.
 """
 
+from collections.abc import Awaitable, Callable, Iterator
 from contextlib import suppress
-from typing import Awaitable, Callable, Iterator, Union
 
 from sundog import runtime
 from sundog.core.ledger._suspensions import list_active
@@ -14,9 +14,7 @@ from sundog.core.messages.requests import EndMaintenance, ResetTimeouts
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.errors import NotPermitted
 
-ExpiringPeriod = tuple[
-    Union[EndMaintenance, ResetTimeouts], int
-]  # the request that ends the period, and the time of expiry
+ExpiringPeriod = tuple[EndMaintenance | ResetTimeouts, int]  # the request that ends the period, and the time of expiry
 
 
 def list_expiries(ledger: Ledger) -> Iterator[ExpiringPeriod]:

@@ -11,9 +11,10 @@ is reported at once. It runs only after the next boot, because an operator may n
 
 import asyncio
 import contextlib
+from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import partial
-from typing import Iterator, Optional, Protocol
+from typing import Protocol
 
 from sundog import polling
 from sundog.config.model import Cluster, Group, Resource
@@ -67,7 +68,7 @@ class _OwedStop:
     tries: int = 0
     due_at: float = 0.0
     error: str = ""
-    task: "Optional[asyncio.Task[None]]" = None  # while it runs
+    task: "asyncio.Task[None] | None" = None  # while it runs
 
 
 class OwedStops:

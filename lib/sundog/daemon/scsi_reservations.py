@@ -5,7 +5,7 @@ permit while one of this node's disks responds but lacks its key. After that the
 """
 
 import asyncio
-from typing import Callable, Collection, Mapping, Optional, Sequence, Union
+from collections.abc import Callable, Collection, Mapping, Sequence
 
 from sundog.config.model import Cluster
 from sundog.config.sections import scsi_fencing
@@ -42,7 +42,7 @@ class ScsiReservations:
         loop: asyncio.AbstractEventLoop,
         name: str,
         cluster: Callable[[], Cluster],
-        lease: Callable[[], Optional[float]],
+        lease: Callable[[], float | None],
         leased_from: Callable[[], float],
         members: Callable[[], Collection[str]],
         running: Callable[[], Collection[str]],
@@ -66,7 +66,7 @@ class ScsiReservations:
         self._writers: set[str] = set()  # groups that have received their permit, or were found running
         self._registered: set[str] = set()  # disks on which this node's key has been seen
         self._had_lease = False
-        self._renewals: list[tuple[float, "asyncio.Future[None]"]] = []
+        self._renewals: list[tuple[float, asyncio.Future[None]]] = []
         self._reset_logged = False
         self._wake = asyncio.Event()
         self._claim_lock = asyncio.Lock()
@@ -121,7 +121,7 @@ class ScsiReservations:
                 await asyncio.wait_for(
                     self._wake.wait(), RECHECK_S if has_open_disk and self.has_lease else CHECK_INTERVAL_S
                 )
-            except asyncio.TimeoutError:
+            except TimeoutError:
                 continue
             self._wake.clear()
 
@@ -158,7 +158,7 @@ class ScsiReservations:
         self._renewals.append(renewal)
         try:
             await asyncio.wait_for(renewal[1], timing.timeout_s)
-        except asyncio.TimeoutError:
+        except TimeoutError:
             raise NotPermitted(
                 msg(
                     "group {group}: this node's lease has not been renewed since it registered its key on the disks",
@@ -194,7 +194,7 @@ class ScsiReservations:
             lambda: self.has_lease and not self._writers,
             frozenset(self._registered),
         )
-        outcomes: Mapping[str, Union[DiskRegistration, FenceFailed]]
+        outcomes: Mapping[str, DiskRegistration | FenceFailed]
         try:
             outcomes = await in_thread(self.loop, lambda: register_on_disks(disks, claimant, CLAIM_TIMEOUT_S, self.run))
         except NoThread as error:

@@ -5,8 +5,8 @@ verdict. Times are on the loop's clock.
 """
 
 import math
+from collections.abc import Callable
 from dataclasses import replace
-from typing import Callable, Optional
 
 from sundog.core.cause import codes, sentences
 from sundog.core.cause.codes import Cause
@@ -46,7 +46,7 @@ class _Assignment:
         self.meter = ServiceMeter(owner, group)
         self.applications = ApplicationVerdicts(owner, group, assessment)
         self.assessment = assessment
-        self.verdict: Optional[Verdict] = None
+        self.verdict: Verdict | None = None
         self.start_errors: dict[str, StartError] = {}  # by resource, until it has started
         self.examined_at = -math.inf
         self.examined_phase = ""
@@ -66,7 +66,7 @@ class ServiceVerdicts:
         checks: HealthTracker,
         recorder: HistoryRecorder,
         defects: InternalErrors,
-        reset_at: Callable[[], Optional[float]],
+        reset_at: Callable[[], float | None],
     ) -> None:
         self._daemon = daemon
         self._group_runner = execution
@@ -81,7 +81,7 @@ class ServiceVerdicts:
         checks.on_good_result.append(self._follow_progress)
         checks.on_restart.append(self.record_restart)
 
-    def find_verdict(self, group: str) -> Optional[Verdict]:
+    def find_verdict(self, group: str) -> Verdict | None:
         """Return the present verdict, or None if the group is not assigned to this boot."""
         self.examine(group)
         assignment = self._assignments.get(group)
@@ -197,7 +197,7 @@ class ServiceVerdicts:
             assignment.is_examination_due = True
             self._daemon.loop.call_later(wait_s, self.examine, group)
 
-    def examine(self, group: str, stopping_s: float = 0.0, failure: Optional[Cause] = None) -> None:
+    def examine(self, group: str, stopping_s: float = 0.0, failure: Cause | None = None) -> None:
         """Assess the group again. Called after each order, poll, method and check result.
 
         `stopping_s` is the age of a request to stop that has just proved to be accepted. `failure` is one that a method
@@ -237,7 +237,7 @@ class ServiceVerdicts:
                 group, assessment.awaited_checks.union(unproven, assignment.applications.list_unproven())
             )
 
-    def _find_assignment(self, group: str) -> Optional[_Assignment]:
+    def _find_assignment(self, group: str) -> _Assignment | None:
         daemon = self._daemon
         entry = daemon.node.ledger.groups.get(group, NEW_ENTRY)
         is_here = entry.state != OFFLINE and entry.owner == daemon.name and entry.boot_id == daemon.boot.boot_id
@@ -265,7 +265,7 @@ class ServiceVerdicts:
         )
 
     def _list_stoppages(
-        self, snapshot: GroupSnapshot, assignment: _Assignment, failure: Optional[Cause]
+        self, snapshot: GroupSnapshot, assignment: _Assignment, failure: Cause | None
     ) -> list[Stoppage]:
         group = snapshot.group.name
         suspended = self._list_suspended(snapshot)

@@ -5,8 +5,9 @@ Its groups keep running if it is restarted, and are handed over if it is disable
 
 import asyncio
 import contextlib
+from collections.abc import Callable
 from concurrent.futures import Executor
-from typing import Callable, Optional, Protocol
+from typing import Protocol
 
 from sundog.config import start_stop_timeouts
 from sundog.daemon._history.cluster_history import HistoryRecorder
@@ -36,7 +37,7 @@ class ShutdownContext(HandoverContext, Protocol):
     history_sync: HistorySync
     history_recorder: HistoryRecorder
     rollout: ConfigRollout
-    terminate: Callable[[Optional[SundogError]], None]
+    terminate: Callable[[SundogError | None], None]
 
     async def shut_down_gracefully(self) -> None: ...
 

@@ -3,7 +3,6 @@
 import gc
 import os
 import sys
-from typing import Optional
 
 from sundog.system.realtime import enter_realtime_class
 
@@ -32,7 +31,7 @@ exit status:
 """
 
 
-def main(arguments: Optional[list[str]] = None) -> int:
+def main(arguments: list[str] | None = None) -> int:
     args = sys.argv[1:] if arguments is None else arguments
     if "--witness" in args:
         from sundog.witness.main import main as witness

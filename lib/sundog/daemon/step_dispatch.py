@@ -1,6 +1,7 @@
 """Tells the components about each step of the core. The order of the calls matters, so all of them are here."""
 
-from typing import Callable, Optional, Protocol, Sequence
+from collections.abc import Callable, Sequence
+from typing import Protocol
 
 from sundog.config.model import Cluster
 from sundog.core.ledger.ledger import Ledger
@@ -60,7 +61,7 @@ class StepDispatcher:
         self._history_feed = history_feed
         self._follow_config = follow_config
         self._tick_handlers = tick_handlers
-        self._last_leader: Optional[str] = None
+        self._last_leader: str | None = None
 
     def admit_event(self, now: float, event: events.Event) -> bool:
         # Check this first: a host that was paused and resumes after its deadline must not act.

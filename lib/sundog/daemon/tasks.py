@@ -1,16 +1,14 @@
 """Background work of the event loop: tasks whose failures are reported, their timers, and calls that run in threads."""
 
 import asyncio
-from typing import Any, Awaitable, Callable, Coroutine, Generic, Iterable, Mapping, Optional, TypeVar
+from collections.abc import Awaitable, Callable, Coroutine, Iterable, Mapping
+from typing import Any
 
 from sundog import runtime
 from sundog.errors import NoThread, SundogError
 
 #: Errors that a peer, a client or a host command can cause at any time.
 _EXPECTED_ERRORS = (OSError, asyncio.TimeoutError, asyncio.IncompleteReadError, SundogError)
-
-Subject = TypeVar("Subject")
-Result = TypeVar("Result")
 
 
 class TaskSet:
@@ -22,7 +20,7 @@ class TaskSet:
     def __init__(self, loop: asyncio.AbstractEventLoop, description: str) -> None:
         self._loop = loop
         self._description = description
-        self._running: "set[asyncio.Task[None]]" = set()
+        self._running: set[asyncio.Task[None]] = set()
 
     def start_task(self, work: Coroutine[Any, Any, None]) -> "asyncio.Task[None]":
         task = self._loop.create_task(work)
@@ -45,7 +43,7 @@ class TaskSet:
         await asyncio.gather(*self._running, return_exceptions=True)
 
 
-class SharedCheck(Generic[Subject, Result]):
+class SharedCheck[Subject, Result]:
     """The rule of system/shared_queries.py for coroutines: callers share the next run of a check, never a running one.
 
     `check` takes the subjects of all its callers.
@@ -54,7 +52,7 @@ class SharedCheck(Generic[Subject, Result]):
     def __init__(self, check: Callable[[list[Subject]], Awaitable[Result]]) -> None:
         self._check = check
         self._subjects: list[Subject] = []
-        self._latest: "Optional[asyncio.Task[Result]]" = None
+        self._latest: asyncio.Task[Result] | None = None
         self._has_begun = False
 
     def join(self, subjects: Iterable[Subject] = ()) -> "asyncio.Future[Result]":
@@ -65,7 +63,7 @@ class SharedCheck(Generic[Subject, Result]):
             self._latest = asyncio.create_task(self._run_after(self._latest))
         return asyncio.shield(self._latest)
 
-    async def _run_after(self, previous: "Optional[asyncio.Task[Result]]") -> Result:
+    async def _run_after(self, previous: "asyncio.Task[Result] | None") -> Result:
         if previous is not None:
             await asyncio.wait([previous])
         del previous  # the traceback of a failure would keep all earlier runs
@@ -80,7 +78,7 @@ class Alarm:
 
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self._loop = loop
-        self._timer: Optional[asyncio.TimerHandle] = None
+        self._timer: asyncio.TimerHandle | None = None
         self._is_due = asyncio.Event()
 
     def set(self, at: float) -> None:
@@ -127,7 +125,7 @@ def in_thread(loop: asyncio.AbstractEventLoop, call: Callable[[], Any]) -> "asyn
 
     Return a future of its result or exception. The future fails with NoThread if no thread can be started.
     """
-    future: "asyncio.Future[Any]" = loop.create_future()
+    future: asyncio.Future[Any] = loop.create_future()
 
     def resolve(error: Any, result: Any) -> None:
         if future.done():

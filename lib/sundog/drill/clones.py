@@ -2,7 +2,8 @@
 
 import os
 import posixpath
-from typing import Collection, Mapping, NamedTuple, Sequence
+from collections.abc import Collection, Mapping, Sequence
+from typing import NamedTuple
 
 from sundog.directories import make_directory
 from sundog.errors import SundogError

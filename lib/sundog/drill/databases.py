@@ -3,7 +3,8 @@
 import json
 import os
 import re
-from typing import Any, Iterator, Mapping
+from collections.abc import Iterator, Mapping
+from typing import Any
 
 from sundog.drill.events import NotTried
 from sundog.drill.paths import ClonePaths

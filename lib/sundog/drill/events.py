@@ -3,7 +3,8 @@
 import contextlib
 import os
 import time
-from typing import Any, Callable
+from collections.abc import Callable
+from typing import Any
 
 from sundog.errors import SundogError
 from sundog.json_lines import encode_line

@@ -9,7 +9,7 @@ Usage: python -m sundog.drill.main run GROUP --timeout SECONDS --space BYTES [--
 import argparse
 import os
 import sys
-from typing import Sequence
+from collections.abc import Sequence
 
 from sundog import resource
 from sundog.config import install

@@ -1,7 +1,7 @@
 """Keeps what a drill starts in the global zone off the network."""
 
 import os
-from typing import Sequence
+from collections.abc import Sequence
 
 from sundog.drill.events import NotTried
 from sundog.messages import msg

@@ -3,8 +3,9 @@
 import glob
 import os
 import re
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import AbstractContextManager
 from pathlib import PurePath
-from typing import Callable, ContextManager, Iterable, Sequence
 
 from sundog.drill.events import NotTried
 from sundog.errors import SundogError
@@ -64,7 +65,7 @@ class ClonePaths:
                 os.unlink(os.path.basename(link), dir_fd=parent)
                 os.symlink(target, os.path.basename(link), dir_fd=parent)
 
-    def _open(self, path: str, flags: int) -> ContextManager[int]:
+    def _open(self, path: str, flags: int) -> AbstractContextManager[int]:
         """Open a file of the clone without following any link, because the server's user may replace a directory."""
         return _untrusted_files.open_below(self.directory, os.path.relpath(path, self.directory), flags)
 

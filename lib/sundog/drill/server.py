@@ -3,7 +3,8 @@
 import os
 import zlib
 from abc import abstractmethod
-from typing import Any, Collection, Sequence
+from collections.abc import Collection, Sequence
+from typing import Any
 
 from sundog.config.application_fields import ApplicationPath, ApplicationUser
 from sundog.directories import make_directory

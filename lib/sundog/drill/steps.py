@@ -2,8 +2,9 @@
 
 import os
 import time
+from collections.abc import Callable, Collection
 from graphlib import TopologicalSorter
-from typing import Any, Callable, Collection, Union
+from typing import Any
 
 from sundog._interfaces.resource_type import load_type, load_type_or_defaults
 from sundog.config.model import Group, ReplicaSpec, Resource
@@ -39,7 +40,7 @@ ZONE_ROLES = ("database", "service", "web-server")
 ESSENTIAL_ROLES = ("database", "zone")
 #: The types that can be isolated without a zone.
 CLONED_DATABASES: dict[str, Callable[..., Application]] = {"mysql": ClonedMySQL, "postgresql": ClonedPostgreSQL}
-CLONED_WEB_SERVERS: dict[str, Callable[..., Union[ClonedApache, ClonedNginx]]] = {
+CLONED_WEB_SERVERS: dict[str, Callable[..., ClonedApache | ClonedNginx]] = {
     "apache": ClonedApache,
     "nginx": ClonedNginx,
 }

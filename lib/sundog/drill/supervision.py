@@ -9,7 +9,8 @@ import signal
 import threading
 import time
 import traceback
-from typing import Any, Collection, NoReturn, Optional
+from collections.abc import Collection
+from typing import Any, NoReturn
 
 from sundog.atomic_files import sync_directory
 from sundog.config.install import write_synced
@@ -111,7 +112,7 @@ class DrillSupervisor:
         buffer = LineBuffer()
         last: dict[str, Any] = {}
         last_at = 0.0
-        held: Optional[DrillEnding] = None
+        held: DrillEnding | None = None
         while (ending := self._find_interruption(site)) is None:
             readable = select.select([0, events], [], [], POLL_INTERVAL_S)[0]
             if 0 in readable and not os.read(0, 4096):
@@ -139,7 +140,7 @@ class DrillSupervisor:
             return ABORTED, ending[1]  # the operator may not have finished with the clone
         return held or ending
 
-    def _find_interruption(self, site: DrillSite) -> Optional[DrillEnding]:
+    def _find_interruption(self, site: DrillSite) -> DrillEnding | None:
         if ReceiveGuard(site.dataset).is_claimed(0):
             return ABORTED, msg("the group has started on this node")
         if self._is_cancelled:

@@ -3,7 +3,7 @@
 import os
 import re
 import zlib
-from typing import Iterator
+from collections.abc import Iterator
 
 from sundog.drill.clones import clone_name
 from sundog.drill.events import NotTried

@@ -79,7 +79,7 @@ def acquire_instance_lock(path: str = LOCK) -> bool:
         if error.errno in (errno.EACCES, errno.EAGAIN):
             return False
         # Running without a failfast is worse than the risk of running two.
-        log_line("warning: %s cannot be locked (%s): make sure that only one failfast runs" % (path, error.strerror))
+        log_line(f"warning: {path} cannot be locked ({error.strerror}): make sure that only one failfast runs")
     return True
 
 
@@ -99,11 +99,11 @@ def main(arguments: list[str] | None = None) -> int:
         if not acquire_instance_lock():
             log_line(
                 "another sundog-failfast is already running on this host; "
-                "svcs -p %s, or on Linux systemctl status sundog-failfast" % FMRI
+                f"svcs -p {FMRI}, or on Linux systemctl status sundog-failfast"
             )
             return RETRY
     except OSError as error:
-        log_line("%s: %s; SMF runs it as root" % (error.filename, error.strerror))
+        log_line(f"{error.filename}: {error.strerror}; SMF runs it as root")
         return RETRY
     return run_failfast()
 

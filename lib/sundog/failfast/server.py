@@ -25,7 +25,7 @@ from sundog.failfast.host_reset import DEFAULT_EXPIRY, EXPIRY_ACTIONS, reset_hos
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from typing import Callable
+    from collections.abc import Callable
 
 SOCKET = "/var/run/sundog/failfast"
 DEADLINE_FILE = "/var/run/sundog/deadline"
@@ -340,7 +340,7 @@ def _parse_positive(text: str | None) -> float | None:
 def log_line(text: str) -> None:
     """Write a line to the SMF log. Errors are ignored, so that a full disk cannot prevent a reset."""
     try:
-        os.write(2, ("sundog-failfast: %s\n" % text).encode("utf-8", "backslashreplace"))
+        os.write(2, (f"sundog-failfast: {text}\n").encode("utf-8", "backslashreplace"))
     except OSError:
         pass
 
@@ -359,12 +359,12 @@ def enter_realtime_class() -> None:
             )
             os.waitpid(pid, 0)
         except OSError:
-            log_line("warning: no real-time class: %s" % error)
+            log_line(f"warning: no real-time class: {error}")
 
 
 def lock_in_memory() -> None:
     if ctypes.CDLL(None, use_errno=True).mlockall(LOCK_ALL_MEMORY) != 0:
-        log_line("warning: not locked in memory: %s" % os.strerror(ctypes.get_errno()))
+        log_line(f"warning: not locked in memory: {os.strerror(ctypes.get_errno())}")
 
 
 def listen(

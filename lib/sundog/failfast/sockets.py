@@ -15,7 +15,7 @@ from sundog.directories import make_run_directory
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from typing import Callable
+    from collections.abc import Callable
 
 COORDINATOR = "coordinator"
 

@@ -8,7 +8,7 @@ password. The timeout for a reply is therefore long, and a refusal after a misse
 """
 
 import re
-from typing import Annotated, NamedTuple, Optional
+from typing import Annotated, NamedTuple
 
 from sundog.config.fields import AbsPath, Address, quoted
 from sundog.config.model import FenceLevel
@@ -53,7 +53,7 @@ class Params(NamedTuple):
     address: Annotated[Address, "the controller's address"]
     user: Annotated[str, "a user with the right `OPERATOR`, at most 16 bytes"]
     password_file: Annotated[AbsPath, "its password, at most 20 bytes, mode 0600"]
-    cipher: Annotated[Optional[Cipher], "the cipher suite", "ipmitool's own choice"] = None
+    cipher: Annotated[Cipher | None, "the cipher suite", "ipmitool's own choice"] = None
 
 
 def validate_keys(node: str, spec: ParsedSection, report: ProblemCollector) -> None:

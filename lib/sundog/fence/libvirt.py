@@ -7,8 +7,9 @@ can leave one host after the other was asked, so a second survey must give the s
 
 import os
 import re
+from collections.abc import Callable, Iterable
 from functools import partial
-from typing import Annotated, Callable, Iterable, NamedTuple, Optional, TypeVar
+from typing import Annotated, NamedTuple, TypeVar
 
 from sundog import runtime
 from sundog.config.fields import AbsPath, Field, strangers
@@ -112,7 +113,7 @@ class LibvirtDevice(Device):
             str(host): Virsh(host, params.port, params.user, params.key_file, params.known_hosts, params.uri, run)
             for host in params.hosts
         }
-        self._last_survey: Optional[DomainSurvey] = None
+        self._last_survey: DomainSurvey | None = None
         self._refusals: dict[str, LoginRefused] = {}
         # What `off` has ended. libvirt keeps no evidence of a transient guest or of a discarded image. This is not in
         # `memory`, because it proves nothing about a later fencing.
@@ -231,7 +232,7 @@ class LibvirtDevice(Device):
         elif hosts:
             self.memory.pop("host", None)
 
-    def _find_obstacle(self, survey: DomainSurvey) -> Optional[SundogError]:
+    def _find_obstacle(self, survey: DomainSurvey) -> SundogError | None:
         """Return the reason why the guest could run or resume even after `off`, if there is one."""
         if survey.errors:
             return next((error for error in survey.errors if isinstance(error, LoginRefused)), survey.errors[0])
@@ -249,7 +250,7 @@ class LibvirtDevice(Device):
                 )
         return None
 
-    def _find_missing_proof(self, survey: DomainSurvey) -> Optional[FenceFailed]:
+    def _find_missing_proof(self, survey: DomainSurvey) -> FenceFailed | None:
         if self._ended or any(domain.reason in _ENDED for domain in survey.domains.values()):
             return None
         if not survey.domains:

@@ -18,7 +18,8 @@ import json
 import ssl
 import threading
 import time
-from typing import Annotated, Any, Mapping, NamedTuple, Optional
+from collections.abc import Mapping
+from typing import Annotated, Any, NamedTuple
 from urllib.parse import urljoin, urlsplit
 
 from sundog.config.fields import AbsPath, Address, Field
@@ -248,7 +249,7 @@ class RedfishDevice(Device):
         return self._request_json("GET", path, deadline)
 
     def _request_json(
-        self, method: str, path: str, deadline: float, body: Optional[dict[str, str]] = None
+        self, method: str, path: str, deadline: float, body: dict[str, str] | None = None
     ) -> dict[str, Any]:
         """Send a request, logging in if necessary, and return the JSON object in the response.
 
@@ -260,9 +261,7 @@ class RedfishDevice(Device):
             response = self._send_with_login(method, path, deadline, body)
         return self._parse_response(method, path, response.status, response.text)
 
-    def _send_with_login(
-        self, method: str, path: str, deadline: float, body: Optional[dict[str, str]]
-    ) -> RedfishResponse:
+    def _send_with_login(self, method: str, path: str, deadline: float, body: dict[str, str] | None) -> RedfishResponse:
         """Send a request, and return its response, or that of a refused login."""
         way = self.memory.get(_LOGIN)
         login = None
@@ -331,7 +330,7 @@ class RedfishDevice(Device):
         return target._replace(scheme="", netloc="").geturl()
 
     def _send_request(
-        self, method: str, path: str, deadline: float, body: Optional[dict[str, str]], login: bool = True
+        self, method: str, path: str, deadline: float, body: dict[str, str] | None, login: bool = True
     ) -> RedfishResponse:
         params = self.params
         remaining_s = deadline - time.monotonic()

@@ -9,7 +9,7 @@ import contextlib
 import queue
 import threading
 import time
-from typing import Annotated, NamedTuple, Optional, Union
+from typing import Annotated, NamedTuple
 
 from sundog.config.fields import AbsPath
 from sundog.config.model import FenceLevel
@@ -70,7 +70,7 @@ class VsphereGuest(NamedTuple):
         return f"{self.session.server.host} {self.reference.id}"
 
 
-_ServerAnswer = Union[VsphereGuest, Exception, None]
+_ServerAnswer = VsphereGuest | Exception | None
 
 
 def make_device(level: FenceLevel, node: str, me: str) -> Device:
@@ -250,7 +250,7 @@ class VsphereDevice(Device):
         running = {host for host, guest in guests.items() if guest.power == "poweredOn"}
         self.sightings.append(GuestSighting(set(answers) - silent, running, set(guests) - running, silent))
 
-    def _read_guest(self, session: VsphereSession, deadline: float) -> Optional[VsphereGuest]:
+    def _read_guest(self, session: VsphereSession, deadline: float) -> VsphereGuest | None:
         """Return the guest, or None if this server does not show it. Raises FenceFailed if its state is uncertain."""
         host = session.server.host
         found = {
@@ -312,7 +312,7 @@ class VsphereDevice(Device):
             )
         return fault
 
-    def _privilege_error(self, host: str, privilege: Optional[str]) -> FenceFailed:
+    def _privilege_error(self, host: str, privilege: str | None) -> FenceFailed:
         return FenceFailed(
             msg("{name}: user {user} lacks a privilege on {host}", name=self.name, user=self.params.user, host=host),
             msg("grant VirtualMachine.Interact.PowerOff and VirtualMachine.Interact.PowerOn on the guest"),

@@ -1,6 +1,6 @@
 """Words the states of a group's applications. alertd uses this module too, so it loads nothing of the core."""
 
-from typing import Mapping
+from collections.abc import Mapping
 
 from sundog.health.problem import join_names
 from sundog.messages import join, msg

@@ -1,6 +1,6 @@
 """Warns of the networks that this node misses although no other node is better off."""
 
-from typing import Iterator, Mapping
+from collections.abc import Iterator, Mapping
 
 from sundog.core.ledger._features import Feature, supports
 from sundog.health.problem import Problem

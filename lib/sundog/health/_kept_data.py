@@ -1,13 +1,12 @@
 """Orders and describes kept datasets, as the status has them. Unlike their numbers, their times are comparable."""
 
-from typing import Any, Callable, Iterable, Mapping, TypeVar
+from collections.abc import Callable, Iterable, Mapping
+from typing import Any
 
 from sundog.messages import msg
 
-Kept = TypeVar("Kept", bound=Mapping[str, Any])
 
-
-def sort_newest_first(kept: Iterable[Kept]) -> list[Kept]:
+def sort_newest_first[Kept: Mapping[str, Any]](kept: Iterable[Kept]) -> list[Kept]:
     return sorted(kept, key=lambda dataset: dataset["created"] or "", reverse=True)
 
 

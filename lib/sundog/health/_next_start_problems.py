@@ -1,6 +1,6 @@
 """Converts the findings of a group's owner to problems of the cluster's health."""
 
-from typing import Iterator, Sequence
+from collections.abc import Iterator, Sequence
 
 from sundog.core.group.readiness import WARNING, ZONE_OUTDATED, Finding
 from sundog.core.ledger import maintenance

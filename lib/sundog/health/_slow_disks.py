@@ -1,7 +1,7 @@
 """Warns of a disk that works, but is too slow or too unreliable to replace the heartbeat links."""
 
 import math
-from typing import Iterator, Mapping, Optional, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 from sundog.config._timeout_limit import MAX_CLUSTER_TIMEOUT_S
 from sundog.config.model import Cluster
@@ -21,7 +21,7 @@ _EXCHANGES_IN_TIMEOUT_OF_PAIR = 20
 _ADVICE_MARGIN = 1.25
 
 
-def find_limit_s(cluster: Cluster, ledger_format: int, device: str) -> Optional[float]:
+def find_limit_s(cluster: Cluster, ledger_format: int, device: str) -> float | None:
     """Return how long an exchange with the device may take, or None if the device is not a disk that is a link."""
     is_pair = len(cluster.nodes) == 2
     feature = Feature.DISK_RELAY if is_pair else Feature.NOTE_SECTIONS

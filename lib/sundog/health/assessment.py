@@ -1,6 +1,7 @@
 """Finds all problems of a cluster in the evidence. The same evidence gives the same problems on every node."""
 
-from typing import Callable, Iterator, NamedTuple
+from collections.abc import Callable, Iterator
+from typing import NamedTuple
 
 from sundog.config.lease_doubts import GUEST
 from sundog.config.risks import HostFacts, find_unaccepted_risks

@@ -1,6 +1,6 @@
 """Collects health evidence from a node's core. Both the coordinator and the simulator use this module."""
 
-from typing import Callable, Mapping
+from collections.abc import Callable, Mapping
 
 from sundog.config.model import Cluster
 from sundog.core.cause.message_splicing import one_line

@@ -7,7 +7,7 @@ line costs less than a hidden fault. No problem is removed, and none changes its
 """
 
 import ipaddress
-from typing import Callable, Iterable, Optional, Sequence
+from collections.abc import Callable, Iterable, Sequence
 
 from sundog.config.model import Group, LanLink, WitnessHolder
 from sundog.core.cause import codes
@@ -51,11 +51,11 @@ class _CauseRules:
         self._evidence = evidence
         self._cluster = evidence.cluster
         self._votes = votes.count_votes(evidence, problems)
-        self._index: dict[tuple[str, Optional[str]], list[Problem]] = {}
+        self._index: dict[tuple[str, str | None], list[Problem]] = {}
         for problem in problems:
             self._index.setdefault((problem.code, problem.name), []).append(problem)
             self._index.setdefault((problem.code, None), []).append(problem)
-        self._rules: dict[str, Callable[[Problem], Optional[Problem]]] = {
+        self._rules: dict[str, Callable[[Problem], Problem | None]] = {
             "no-quorum": self._explain_lost_quorum,
             "node-down": self._explain_silent_voter,
             "vote-lost": self._explain_lost_vote,
@@ -70,7 +70,7 @@ class _CauseRules:
             "alert-channel-failed": self._explain_failed_channel,
             "alertd-down": lambda symptom: self._find("monitord-down", node=symptom.node),  # they are one service
         }
-        self._group_rules: dict[str, Callable[[Problem, Group, GroupEntry], Optional[Problem]]] = {
+        self._group_rules: dict[str, Callable[[Problem, Group, GroupEntry], Problem | None]] = {
             "group-owner-down": lambda symptom, group, entry: self._find("node-down", name=entry.owner),
             "group-awaits-site": self._explain_site_wait,
             "group-down": self._explain_stopped_group,
@@ -88,7 +88,7 @@ class _CauseRules:
             "replica-unknown": self._explain_unknown_lag,
         }
 
-    def find_direct_cause(self, problem: Problem) -> Optional[Problem]:
+    def find_direct_cause(self, problem: Problem) -> Problem | None:
         cause = None
         group = self._cluster.groups.get(problem.group or "")
         if problem.code in self._rules:
@@ -99,28 +99,28 @@ class _CauseRules:
         # Planned work sends no alert, so it must not cover a problem that does.
         return None if cause is not None and cause.planned and not problem.planned else cause
 
-    def _find(self, *wanted: str, name: Optional[str] = None, node: Optional[str] = None) -> Optional[Problem]:
+    def _find(self, *wanted: str, name: str | None = None, node: str | None = None) -> Problem | None:
         """Return the first problem with one of these codes, and with the name and the node if they are given."""
         found = (problem for code in wanted for problem in self._index.get((code, name), ()))
         return next((problem for problem in found if node in (None, problem.node)), None)
 
     # ---- sites and votes
 
-    def _find_silent_site(self, voter: str) -> Optional[Problem]:
+    def _find_silent_site(self, voter: str) -> Problem | None:
         return self._find("site-unreachable", name=votes.find_site(self._cluster, voter))
 
-    def _explain_lost_quorum(self, problem: Problem) -> Optional[Problem]:
+    def _explain_lost_quorum(self, problem: Problem) -> Problem | None:
         sites = (self._find_silent_site(voter) for voter in self._votes.missing)
         return next((site for site in sites if site is not None and site.is_critical), None)
 
-    def _explain_silent_voter(self, problem: Problem) -> Optional[Problem]:
+    def _explain_silent_voter(self, problem: Problem) -> Problem | None:
         """A lost quorum names its missing votes, so it stands for them. A site stands only for its own."""
         quorum = self._find("no-quorum")
         if quorum is None or problem.name not in self._votes.missing or self._explain_lost_quorum(quorum):
             quorum = None
         return self._find_silent_site(problem.name) or quorum
 
-    def _explain_lost_vote(self, problem: Problem) -> Optional[Problem]:
+    def _explain_lost_vote(self, problem: Problem) -> Problem | None:
         reason = (self._evidence.view or ClusterView()).lost_votes.get(problem.name, SILENT)
         if problem.name in self._cluster.nodes or reason != SILENT or self._evidence.find_refusal(problem.name):
             return None  # it answers, and needs a repair of its own
@@ -134,20 +134,20 @@ class _CauseRules:
         found = self._cluster.links.get(link)
         return found.networks if isinstance(found, LanLink) else ()
 
-    def _find_cut_off(self, addresses: Sequence[str], node: Optional[str]) -> Optional[Problem]:
+    def _find_cut_off(self, addresses: Sequence[str], node: str | None) -> Problem | None:
         losses = self._index.get(("network-lost", None), ())
         return next(
             (problem for problem in losses if problem.node == node and _has_any([problem.name], addresses)), None
         )
 
-    def _find_dead_network(self, addresses: Sequence[str], node: Optional[str]) -> Optional[Problem]:
+    def _find_dead_network(self, addresses: Sequence[str], node: str | None) -> Problem | None:
         """Return the problem of a network that has one of the addresses, and is lost on this node or on all."""
         for problem in self._index.get(("link-lost", None), ()):
             if problem.node in (None, node) and _has_any(self._list_subnets(problem.name), addresses):
                 return problem
         return self._find_cut_off(addresses, node)
 
-    def _explain_lost_link(self, problem: Problem) -> Optional[Problem]:
+    def _explain_lost_link(self, problem: Problem) -> Problem | None:
         kind, _, device = problem.name.partition(":")
         if kind == "disk":
             return self._find("vote-lost", name=device) or self._find(
@@ -160,22 +160,22 @@ class _CauseRules:
         broken_path = None if problem.node else self._find("path-indirect")
         return next(filter(None, losses), None) or self._find("all-links-lost") or broken_path
 
-    def _explain_relay(self, problem: Problem) -> Optional[Problem]:
+    def _explain_relay(self, problem: Problem) -> Problem | None:
         """A node that reaches several others only through a quorum device has one fault, such as its cables."""
         first = self._find("all-links-lost")
         return self._find("network-impaired") or (None if first is problem else first)
 
-    def _explain_impaired_network(self, problem: Problem) -> Optional[Problem]:
+    def _explain_impaired_network(self, problem: Problem) -> Problem | None:
         """A network that several nodes miss has one fault, such as a switch."""
         first = min(self._index[problem.code, problem.name], key=lambda sibling: sibling.node or "")
         return self._find_ipv4_loss(problem) if first.node == problem.node else first
 
-    def _find_ipv4_loss(self, problem: Problem) -> Optional[Problem]:
+    def _find_ipv4_loss(self, problem: Problem) -> Problem | None:
         """A node that misses both an IPv4 and an IPv6 network has one fault, such as a cable."""
         alike = self._index[problem.code, None] if ":" in problem.name else ()
         return next((other for other in alike if other.node == problem.node and ":" not in other.name), None)
 
-    def _explain_failed_channel(self, problem: Problem) -> Optional[Problem]:
+    def _explain_failed_channel(self, problem: Problem) -> Problem | None:
         """Return the silent site that has the channel's server, in a subnet that no other site shares."""
         alert = self._cluster.alerts.get(problem.name)
         server = getattr(alert.params, "server", "") if alert else ""
@@ -184,7 +184,7 @@ class _CauseRules:
         sites = {node.site for node in self._cluster.nodes.values() if _has_any(around, node.addresses)}
         return self._find("site-unreachable", name=sites.pop()) if len(sites) == 1 else None
 
-    def _explain_failed_address(self, group: Group, resource: str, node: Optional[str]) -> Optional[Problem]:
+    def _explain_failed_address(self, group: Group, resource: str, node: str | None) -> Problem | None:
         held = [key for configured in group.resources if configured.name == resource for key in configured.holds]
         view = self._evidence.view
         if view is not None and any(key.partition(" ")[0] in ("zone", "vnic") for key in held):
@@ -195,15 +195,15 @@ class _CauseRules:
 
     # ---- groups
 
-    def _find_required_outage(self, group: Group) -> Optional[Problem]:
+    def _find_required_outage(self, group: Group) -> Problem | None:
         required = (self._find(*OUTAGE_CODES, name=name) for name in group.rules.after)
         return next(filter(None, required), None)
 
-    def _explain_site_wait(self, problem: Problem, group: Group, entry: GroupEntry) -> Optional[Problem]:
+    def _explain_site_wait(self, problem: Problem, group: Group, entry: GroupEntry) -> Problem | None:
         sites = (self._find("site-unreachable", name=site) for site in entry.awaited_sites)
         return next(filter(None, sites), None)
 
-    def _explain_stopped_group(self, problem: Problem, group: Group, entry: GroupEntry) -> Optional[Problem]:
+    def _explain_stopped_group(self, problem: Problem, group: Group, entry: GroupEntry) -> Problem | None:
         if not self._evidence.has_quorum:
             return self._find("no-quorum")
         if wait := self._find("group-awaits-site", name=group.name):
@@ -217,7 +217,7 @@ class _CauseRules:
             return self._find_silent_site(home)
         return None if entry.failures else self._find_required_outage(group)
 
-    def _explain_recovery(self, problem: Problem, group: Group, entry: GroupEntry) -> Optional[Problem]:
+    def _explain_recovery(self, problem: Problem, group: Group, entry: GroupEntry) -> Problem | None:
         cause = entry.cause
         if cause.code in _OWNER_LOSSES:
             return self._find("node-down", name=cause.node)
@@ -225,13 +225,13 @@ class _CauseRules:
             return self._find_required_outage(group)
         return self._explain_failed_address(group, cause.resource, cause.node)
 
-    def _explain_unhealthy_group(self, problem: Problem, group: Group, entry: GroupEntry) -> Optional[Problem]:
+    def _explain_unhealthy_group(self, problem: Problem, group: Group, entry: GroupEntry) -> Problem | None:
         """A monitor tests the service, which needs the required groups. A resource's own check does not."""
         failure = service_state.find_failure(group.name, self._evidence, problem.resource)
         network = self._explain_failed_address(group, failure.resource, entry.owner)
         return network or (self._find_required_outage(group) if failure.monitor else None)
 
-    def _explain_fail_count(self, problem: Problem, group: Group, entry: GroupEntry) -> Optional[Problem]:
+    def _explain_fail_count(self, problem: Problem, group: Group, entry: GroupEntry) -> Problem | None:
         networks = [
             self._explain_failed_address(group, failure.finding.resource, failure.node) for failure in entry.failures
         ]
@@ -244,7 +244,7 @@ class _CauseRules:
         outage = self._find(*OUTAGE_CODES, name=group.name)
         return outage if outage is not None and self.find_direct_cause(outage) is None else None
 
-    def _explain_check(self, problem: Problem, group: Group, entry: GroupEntry) -> Optional[Problem]:
+    def _explain_check(self, problem: Problem, group: Group, entry: GroupEntry) -> Problem | None:
         """Return the outage whose failed resource the check tests, or of whose failed monitor it is a member."""
         outages: list[Problem] = [
             *self._index.get(("group-unhealthy", group.name), ()),
@@ -264,7 +264,7 @@ class _CauseRules:
 
     # ---- standbys
 
-    def _find_node_fault(self, group: Group, node: str) -> Optional[Problem]:
+    def _find_node_fault(self, group: Group, node: str) -> Problem | None:
         """Return a problem that keeps the group off this node."""
         fault = self._find(*_NODE_FAULTS, node=node)
         if any(
@@ -274,7 +274,7 @@ class _CauseRules:
             fault = fault or self._find("layout-failed", node=node)
         return fault or self._find_cut_off(_list_addresses(group.holds), node)
 
-    def _explain_missing_standby(self, problem: Problem, group: Group, entry: GroupEntry) -> Optional[Problem]:
+    def _explain_missing_standby(self, problem: Problem, group: Group, entry: GroupEntry) -> Problem | None:
         failed_on = {failure.node for failure in entry.failures}
         split = self._find("all-links-lost") if entry.replica else None
         faults = [
@@ -286,10 +286,10 @@ class _CauseRules:
         ]
         return faults[0] if faults and all(faults) else None
 
-    def _find_unreached(self, standby: Optional[str]) -> Optional[Problem]:
+    def _find_unreached(self, standby: str | None) -> Problem | None:
         return self._find("node-down", node=standby) or self._find("all-links-lost")
 
-    def _explain_lag(self, problem: Problem, group: Group, entry: GroupEntry) -> Optional[Problem]:
+    def _explain_lag(self, problem: Problem, group: Group, entry: GroupEntry) -> Problem | None:
         return (
             self._find_unreached(problem.node)
             or self._find("replicad-down", node=problem.node)
@@ -298,7 +298,7 @@ class _CauseRules:
             or self._find("replica-paused", name=group.name)
         )
 
-    def _explain_unknown_lag(self, problem: Problem, group: Group, entry: GroupEntry) -> Optional[Problem]:
+    def _explain_unknown_lag(self, problem: Problem, group: Group, entry: GroupEntry) -> Problem | None:
         """A copy that its node cannot read is a fault of its own, and an obstacle to a takeover."""
         report = self._evidence.reports.get(problem.node or "")
         return self._find("no-quorum") if report is not None and group.name in report.last_rounds else None

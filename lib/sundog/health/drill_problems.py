@@ -1,6 +1,6 @@
 """Finds the problems that a node's drills have shown or left."""
 
-from typing import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 
 from sundog.health.evidence import DrillResult
 from sundog.health.problem import Problem

@@ -1,6 +1,7 @@
 """The inputs of the health model besides the ledger: each node's report, and the leader's view of the cluster."""
 
-from typing import Any, Callable, Mapping, NamedTuple, Optional, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any, NamedTuple
 
 from sundog.config.hypervisors import VirtualMachine
 from sundog.config.model import Cluster
@@ -69,7 +70,7 @@ class NodeReport(NamedTuple):
     running_drill: str = ""  # the group
     restarts: Mapping[str, Mapping[str, int]] = {}  # group -> resource -> restarts within its restart window
     awaited_services: Mapping[str, tuple[HostServiceProblem, ...]] = {}  # by starting group
-    verdicts: Optional[Mapping[str, Verdict]] = None  # by group; None if an earlier release wrote or forwarded it
+    verdicts: Mapping[str, Verdict] | None = None  # by group; None if an earlier release wrote or forwarded it
     last_rounds: Mapping[str, str] = {}  # group -> the time of this node's copy, while no source updates it
     kept_datasets: Mapping[str, str] = {}  # only earlier releases report it
     failed_services: Mapping[str, Mapping[str, tuple[str, ...]]] = {}  # group -> check -> FMRIs in its last bad result
@@ -103,9 +104,9 @@ class Evidence(NamedTuple):
 
     cluster: Cluster
     ledger: Ledger
-    leader: Optional[str]
+    leader: str | None
     has_quorum: bool
-    view: Optional[ClusterView]
+    view: ClusterView | None
     reports: Mapping[str, NodeReport]
     waits: str = ""
     older: tuple[str, ...] = ()
@@ -116,7 +117,7 @@ class Evidence(NamedTuple):
     has_listened: bool = True  # False: its coordinator has just started, so silence means nothing yet
     missing_votes: tuple[str, ...] = ()  # as in the status
     #: The node and the command that show why something has failed (resource/_callers/inspections.py).
-    find_inspection: Callable[..., Optional[tuple[str, str]]] = lambda *failure: None
+    find_inspection: Callable[..., tuple[str, str] | None] = lambda *failure: None
     takeover: str = ""  # the state of the observer's last takeover, from _takeover_state.py; "" if there was none
     interrupted_s: Mapping[str, float] = {}  # by group: for how long a planned stop or start has interrupted it
     last_reports: Mapping[str, NodeReport] = {}  # by node, however old

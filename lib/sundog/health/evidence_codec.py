@@ -3,7 +3,8 @@
 Readers ignore fields of later versions.
 """
 
-from typing import Any, Mapping, Optional
+from collections.abc import Mapping
+from typing import Any
 
 from sundog.core.cause import codes
 from sundog.core.group.service_verdict import Verdict
@@ -79,7 +80,7 @@ def read_report(plain: Mapping[str, Any]) -> NodeReport:
     )
 
 
-def _read_verdicts(plain: Optional[Mapping[str, Any]]) -> Optional[dict[str, Verdict]]:
+def _read_verdicts(plain: Mapping[str, Any] | None) -> dict[str, Verdict] | None:
     if plain is None:
         return None
     return {str(group): _read_verdict(row) for group, row in plain.items()}

@@ -1,6 +1,6 @@
 """Finds the problems of groups: outages, broken placement rules and recorded failures."""
 
-from typing import Collection, Iterator, Optional
+from collections.abc import Collection, Iterator
 
 from sundog.config.model import Group
 from sundog.core.cause import codes
@@ -84,7 +84,7 @@ def is_planned_interruption(entry: GroupEntry, service: ServiceState) -> bool:
     return service.state == INTERRUPTED and service.is_planned and entry.state != OFFLINE
 
 
-def find_unexplained_doubts(evidence: Evidence, explained: Collection[Optional[str]]) -> Iterator[Problem]:
+def find_unexplained_doubts(evidence: Evidence, explained: Collection[str | None]) -> Iterator[Problem]:
     """Yield the unverified groups without another problem, as while a bad result awaits the state of the units."""
     doubts = [codes.CHECK_INCONCLUSIVE]
     if not evidence.ledger.maintenance:
@@ -111,7 +111,7 @@ def _describe_reboot(name: str, owner: str) -> Problem:
     return Problem("group-down", name, owner, message, msg("see 'sundog explain {group}'", group=name), name)
 
 
-def describe_online_group(name: str, owner: str, service: ServiceState) -> Optional[Problem]:
+def describe_online_group(name: str, owner: str, service: ServiceState) -> Problem | None:
     """Return the problem of a group that the ledger has online.
 
     A missing report, a check without a result and a suspension are problems of their own, so they add none here.
@@ -139,7 +139,7 @@ def describe_online_group(name: str, owner: str, service: ServiceState) -> Optio
     return Problem(code, name, owner, message, remedy, name, service.is_planned)
 
 
-def _describe_outage(name: str, entry: GroupEntry, service: ServiceState, evidence: Evidence) -> Optional[Problem]:
+def _describe_outage(name: str, entry: GroupEntry, service: ServiceState, evidence: Evidence) -> Problem | None:
     """Return the problem of a group that is not known to serve."""
     owner = entry.owner
     explain = msg("see 'sundog explain {group}'", group=name)
@@ -233,7 +233,7 @@ def _describe_contained_failure(group: str, node: str, cause: codes.Cause, evide
     return msg("resource {resource} cannot start: {error}", resource=name, error=error.text)
 
 
-def _find_offline_problem(name: str, entry: GroupEntry, service: ServiceState) -> Optional[Problem]:
+def _find_offline_problem(name: str, entry: GroupEntry, service: ServiceState) -> Problem | None:
     """Return a problem if the cluster keeps the group offline. A group that an operator took offline has none."""
     message = msg(
         "group {group} is {state}: {reason}", group=name, state=describe_group_state(entry.state), reason=entry.reason

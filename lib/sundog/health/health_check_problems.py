@@ -1,6 +1,7 @@
 """Finds problems in the results of a node's own health checks. The rows have the same form as in the status."""
 
-from typing import Any, Collection, Iterable, Iterator, Mapping, Optional, Sequence, Union
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from typing import Any
 
 from sundog import kinds
 from sundog._warning_codes import POOL_FILLING
@@ -24,7 +25,7 @@ def find_result_problems(
     group: Group, node: str, ledger: Ledger, rows: Mapping[str, Row], online_s: float
 ) -> Iterator[Problem]:
     """Yield the problems of single checks, for a group that has been online on `node` for `online_s` seconds."""
-    checks: list[Union[Resource, Monitor]] = [*group.resources, *group.monitors]
+    checks: list[Resource | Monitor] = [*group.resources, *group.monitors]
     for check in (configured for configured in checks if configured.name in rows):
         row = rows[check.name]
         name = f"{group.name}.{check.name}"
@@ -141,9 +142,7 @@ def describe_zone_edit(group: str, node: str, found: Finding, ledger: Ledger) ->
     return problem._replace(code="next-start-at-risk" if has_owner_checks else "check-warning")
 
 
-def _problem_of_result(
-    name: str, node: str, check: Union[Resource, Monitor], row: Row, remedy: str
-) -> Optional[Problem]:
+def _problem_of_result(name: str, node: str, check: Resource | Monitor, row: Row, remedy: str) -> Problem | None:
     """Return the problem in one check result, if any.
 
     A check that is waiting for its first result has no problem yet, because the start has just succeeded.
@@ -177,7 +176,7 @@ def _problem_of_result(
     return None
 
 
-def _describe_filling_pool(node: str, check: Union[Resource, Monitor], warning: str) -> Problem:
+def _describe_filling_pool(node: str, check: Resource | Monitor, warning: str) -> Problem:
     pool = str(getattr(check.params, "pool", "") or getattr(check.params, "dataset", check.name)).partition("/")[0]
     remedy = msg("to see what uses the space, run 'zfs list -r -o space {pool}' on {node}", pool=pool, node=node)
     return Problem("pool-filling", pool, node, warning, remedy)

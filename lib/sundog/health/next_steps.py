@@ -4,7 +4,7 @@ The step has up to two parts: a command that shows why something has failed, and
 take in Sundog.
 """
 
-from typing import Optional, Sequence
+from collections.abc import Sequence
 
 from sundog.config.model import Group
 from sundog.core.cause import codes
@@ -62,7 +62,7 @@ _ROUTINE_STEPS = {
 }
 
 
-def choose_routine_step(problem: Problem) -> Optional[NextStep]:
+def choose_routine_step(problem: Problem) -> NextStep | None:
     """Return the step that follows from the problem alone, also under another cluster manager."""
     if problem.code not in _ROUTINE_STEPS:
         return problem.next_step
@@ -125,7 +125,7 @@ def _add_inspection(root: Problem, evidence: Evidence) -> Problem:
     return root._replace(remedy=remedy, commands=({"action": "inspect", "command": command, "node": node},))
 
 
-def _find_failure(root: Problem, evidence: Evidence) -> Optional[Cause]:
+def _find_failure(root: Problem, evidence: Evidence) -> Cause | None:
     """Return the resource or monitor behind a problem, in the form that `Evidence.find_inspection` takes."""
     group = evidence.cluster.groups.get(root.group or "")
     node = root.node or ""
@@ -153,7 +153,7 @@ def _find_failure(root: Problem, evidence: Evidence) -> Optional[Cause]:
     return None if is_blame_uncertain(group, failure) else failure
 
 
-def _choose_takeover(root: Problem, evidence: Evidence) -> Optional[NextStep]:
+def _choose_takeover(root: Problem, evidence: Evidence) -> NextStep | None:
     """Name the surviving site that can run the most of the groups that will not start by themselves.
 
     A lost quorum also stops the groups of the survivors, and a forced quorum alone starts no replicated group.
@@ -175,7 +175,7 @@ def _choose_takeover(root: Problem, evidence: Evidence) -> Optional[NextStep]:
     return {"action": "site-takeover", "site": max(dict.fromkeys(sites), key=sites.count)} if sites else None
 
 
-def _choose_release(problems: Sequence[Problem], evidence: Evidence, votes: VoteCount) -> Optional[NextStep]:
+def _choose_release(problems: Sequence[Problem], evidence: Evidence, votes: VoteCount) -> NextStep | None:
     """Return the step that ends a wait for silent voters, or for a fence device."""
     for problem in problems:
         if problem.code == "no-quorum" and not evidence.is_outside:
@@ -190,7 +190,7 @@ def _choose_release(problems: Sequence[Problem], evidence: Evidence, votes: Vote
     return None
 
 
-def _choose_group_step(root: Problem, consequences: Sequence[Problem], evidence: Evidence) -> Optional[NextStep]:
+def _choose_group_step(root: Problem, consequences: Sequence[Problem], evidence: Evidence) -> NextStep | None:
     group = root.group or ""
     entry = evidence.ledger.groups.get(group, NEW_ENTRY)
     has_failures = any(

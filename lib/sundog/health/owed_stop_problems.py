@@ -1,7 +1,5 @@
 """Describes a stop that a node owes, and has not been able to run (daemon/owed_stops.py)."""
 
-from typing import Optional
-
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import Ledger
 from sundog.health.problem import Problem
@@ -9,7 +7,7 @@ from sundog.messages import msg
 
 
 def describe_owed_stop(
-    group: str, resource: str, node: str, reason: Optional[str], ledger: Ledger, has_group: bool
+    group: str, resource: str, node: str, reason: str | None, ledger: Ledger, has_group: bool
 ) -> Problem:
     """`reason` says why a stop after a crash is still owed, and is None for a resource that was removed in this boot.
 

@@ -1,6 +1,7 @@
 """A health problem, the order of problems, and the overall health that follows from them."""
 
-from typing import Any, Iterable, Mapping, NamedTuple, Optional, Sequence
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any, NamedTuple, Optional
 
 from sundog.health.problem_codes import CRITICAL, DEGRADED, OK, PROBLEM_TYPES, STOPPED
 from sundog.messages import msg
@@ -23,17 +24,17 @@ class Problem(NamedTuple):
 
     code: str
     name: str
-    node: Optional[str]
+    node: str | None
     message: str
     remedy: str
-    group: Optional[str] = None
+    group: str | None = None
     planned: bool = False
     occurrences: int = 0
     is_critical: bool = False  # whatever the severity of its code
-    site: Optional[Mapping[str, Any]] = None  # as in the status
-    caused_by: Optional[str] = None  # the `id` of its root cause
-    next_step: Optional[NextStep] = None
-    commands: tuple[Mapping[str, Optional[str]], ...] = ()  # as in the status
+    site: Mapping[str, Any] | None = None  # as in the status
+    caused_by: str | None = None  # the `id` of its root cause
+    next_step: NextStep | None = None
+    commands: tuple[Mapping[str, str | None], ...] = ()  # as in the status
     is_overdue: bool = False  # its delay has passed while it was planned, so an alert is due at once
     resource: str = ""  # the resource that `message` is about, if the rest of its group is not concerned
     filling_pool: Optional["Problem"] = None  # of a check's warning: what it is if no other check reports that pool

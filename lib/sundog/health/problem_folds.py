@@ -1,11 +1,10 @@
 """Arranges the problems of a status by `caused_by`, for the commands and the alerts."""
 
-from typing import Any, Mapping, Sequence, TypeVar
+from collections.abc import Mapping, Sequence
+from typing import Any
 
-Row = TypeVar("Row", bound=Mapping[str, Any])
 
-
-def fold_problems(problems: Sequence[Row]) -> list[list[Row]]:
+def fold_problems[Row: Mapping[str, Any]](problems: Sequence[Row]) -> list[list[Row]]:
     """Return a list for each root cause: the cause, then its consequences. Each list ranks as its worst problem.
 
     A problem stands alone if its cause was filtered out, or if an earlier release has reported it.

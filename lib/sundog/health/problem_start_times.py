@@ -3,7 +3,8 @@
 The collecting node's times replace a node's own, so that all nodes show the same times.
 """
 
-from typing import Iterable, Mapping, NamedTuple
+from collections.abc import Iterable, Mapping
+from typing import NamedTuple
 
 from sundog.health.problem import Key
 from sundog.health.problem_codes import OUTAGE_CODES

@@ -1,7 +1,8 @@
 """Finds lost redundancy: all groups are available, but the cluster might not survive the next failure as configured."""
 
 from collections import Counter
-from typing import Any, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
 
 from sundog.config.risks import find_missing_tie_breaker
 from sundog.core.ledger import maintenance

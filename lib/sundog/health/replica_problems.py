@@ -4,7 +4,8 @@ Each node reports on its own copies, and a source also on the lag of its standby
 so lags are rounded down to one significant digit.
 """
 
-from typing import Any, Iterable, Iterator, Mapping, Optional, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Any
 
 from sundog._cautions import interrupting_users
 from sundog.config.replica_fields import set_aside_command
@@ -259,7 +260,7 @@ def _describe_lag(copy: Mapping[str, Any]) -> str:
         return msg("it has no complete copy")
     if copy["lag_s"] is None:
         return msg("its lag is unknown")
-    unsent: Optional[int] = copy["lag_bytes"]
+    unsent: int | None = copy["lag_bytes"]
     text = msg("it lacks at least {duration} of writes", duration=_round_duration(copy["lag_s"]))
     return msg("{text} ({size})", text=text, size=_round_size(unsent)) if unsent else text
 

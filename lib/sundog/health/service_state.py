@@ -4,7 +4,8 @@ The owner decides whether a running group serves (core/group/service_verdict.py)
 run. This module only chooses between the two, and answers "unknown" if neither is current.
 """
 
-from typing import Mapping, NamedTuple, Optional
+from collections.abc import Mapping
+from typing import NamedTuple
 
 from sundog.config.model import Cluster, Group
 from sundog.core.cause import codes
@@ -192,14 +193,14 @@ def list_contained_failures(group: str, evidence: Evidence) -> dict[str, codes.C
     return {cause.resource: cause for cause, found in zip(causes, resources) if found and not found.critical}
 
 
-def _find_verdict(group: str, entry: GroupEntry, evidence: Evidence) -> Optional[Verdict]:
+def _find_verdict(group: str, entry: GroupEntry, evidence: Evidence) -> Verdict | None:
     """Return the owner's verdict on the present epoch, if a current report has it."""
     report = evidence.reports.get(entry.owner or "")
     verdict = report.verdicts.get(group) if report is not None and report.verdicts else None
     return verdict if verdict is not None and verdict.epoch == entry.epoch else None
 
 
-def is_serving(state: str) -> Optional[bool]:
+def is_serving(state: str) -> bool | None:
     """Return the field `serving` of the status for this state."""
     return None if state in (UNVERIFIED, UNKNOWN) else state == SERVING
 

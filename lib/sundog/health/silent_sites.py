@@ -1,6 +1,6 @@
 """Finds the sites of which no node answers, with the groups that ran there and the copies that are left."""
 
-from typing import Iterator, Optional, Sequence
+from collections.abc import Iterator, Sequence
 
 from sundog.core.cause.utc_times import format_iso_time, format_utc
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE
@@ -96,7 +96,7 @@ def _list_stranded_groups(evidence: Evidence, nodes: Sequence[str]) -> list[str]
     return stranded
 
 
-def _find_newest_copy(evidence: Evidence, group: str) -> Optional[dict[str, str]]:
+def _find_newest_copy(evidence: Evidence, group: str) -> dict[str, str] | None:
     rounds = [
         (report.last_rounds[group], node)
         for node, report in evidence.reports.items()

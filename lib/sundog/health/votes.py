@@ -1,6 +1,7 @@
 """Counts the votes that are present, for the status and for the diagnosis of a lost quorum."""
 
-from typing import NamedTuple, Sequence
+from collections.abc import Sequence
+from typing import NamedTuple
 
 from sundog.config.model import Cluster
 from sundog.core.ledger._features import Feature, supports

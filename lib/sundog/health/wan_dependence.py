@@ -1,6 +1,6 @@
 """Finds the groups that a failure of the WAN would stop, because the votes are at another site."""
 
-from typing import Iterator
+from collections.abc import Iterator
 
 from sundog.config.site_loss import depends_on_other_site, with_voters
 from sundog.core.ledger.ledger import ONLINE

@@ -3,7 +3,7 @@
 Each application has a reader, which gets the ledger's changes of the group and the application's own records.
 """
 
-from typing import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 from sundog.incident._application_records import APPLICATION_RECORD, list_meter_records, name_subject
 from sundog.incident._group_outages import RUNNING_CODES, GroupOutages, Outage, Step

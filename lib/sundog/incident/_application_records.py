@@ -3,7 +3,8 @@
 One record serves many applications, so that the move of a group costs a few records, however many zones it has.
 """
 
-from typing import Any, Iterator, Mapping, NamedTuple, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, NamedTuple
 
 APPLICATION_RECORD = "APPLICATION-RECORD"
 

@@ -3,8 +3,6 @@
 This reader is frozen: stored incidents must keep their figures. The owner's records take precedence over the ledger's.
 """
 
-from typing import Optional
-
 from sundog.core.cause import codes
 from sundog.incident import entry_fields
 from sundog.incident._group_outages import REPORTED_AFTER_S, STARTS, GroupOutages, OpenOutage, Outage, Step
@@ -34,9 +32,9 @@ class _OpenOutage(OpenOutage):
 
 
 class EarlierOutages(GroupOutages):
-    open: Optional[_OpenOutage]
-    _ended: Optional[_OpenOutage] = None  # the outage that ended at `_served_at`, with the group online
-    _unbounded: Optional[Outage] = None  # its figures, before its unverified end made them a lower bound
+    open: _OpenOutage | None
+    _ended: _OpenOutage | None = None  # the outage that ended at `_served_at`, with the group online
+    _unbounded: Outage | None = None  # its figures, before its unverified end made them a lower bound
     _served_at = _NEVER
     _clock = ""  # of its latest record
     _has_owner_reported = False  # since the group was last assigned

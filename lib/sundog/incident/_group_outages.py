@@ -1,6 +1,7 @@
 """The parts that both readers of outages share: which node a group is on, and whether its outage is planned. Pure."""
 
-from typing import Any, Mapping, NamedTuple, Optional
+from collections.abc import Mapping
+from typing import Any, NamedTuple
 
 from sundog.core.cause import codes
 from sundog.incident import entry_fields
@@ -34,11 +35,11 @@ class Outage(NamedTuple):
     first: int = 0  # the positions of its first and last record in the history
     last: int = 0
     is_presumed: bool = False  # only a node without quorum reports it so far
-    min_s: Optional[float] = None  # the bounds of the downtime; None if there is none, as before format 6
-    max_s: Optional[float] = None
+    min_s: float | None = None  # the bounds of the downtime; None if there is none, as before format 6
+    max_s: float | None = None
 
     @property
-    def known_s(self) -> Optional[float]:
+    def known_s(self) -> float | None:
         """The downtime, or None if no node saw any of it."""
         return None if self.is_lower_bound and not self.downtime_s else self.downtime_s
 

@@ -5,8 +5,9 @@ The coordinator keeps such records in the overflow file, which is in memory, unt
 
 import contextlib
 import os
+from collections.abc import Sequence
 from datetime import datetime
-from typing import Any, Optional, Sequence
+from typing import Any
 
 from sundog.directories import PRIVATE, RUN
 from sundog.incident.history_merge import Entry
@@ -31,7 +32,7 @@ def describe_completeness(folder: str, records: Sequence[Entry], skipped: list[s
     return {"incomplete_since": since, "skipped": skipped}
 
 
-def _find_gap(folder: str, records: Sequence[Entry]) -> Optional[str]:
+def _find_gap(folder: str, records: Sequence[Entry]) -> str | None:
     """Return the time after which records are known to be missing, or None.
 
     A gap shows where a group that was last recorded as online on one node leaves another. An empty overflow file means

@@ -7,7 +7,7 @@ bound, so a missing record widens the bounds, and never moves them. The ledger l
 import copy
 import math
 from collections import deque
-from typing import Iterable, Optional, Sequence
+from collections.abc import Iterable, Sequence
 
 from sundog.core.cause import codes
 from sundog.incident import entry_fields
@@ -51,22 +51,22 @@ class _Tally(OpenOutage):
 class MeteredOutages(GroupOutages):
     """Continues where the `earlier` reader of the group has no open outage. `records` are the steps with a meter."""
 
-    open: Optional[_Tally]
+    open: _Tally | None
 
     def __init__(self, earlier: GroupOutages, records: Iterable[Step], quorum_losses: Sequence[QuorumLoss]) -> None:
         super().__init__(earlier.name, earlier.losses, earlier.groups)
         self.closed, self.node, self.is_shut_down = earlier.closed, earlier.node, earlier.is_shut_down
         self._upcoming = deque(records)
         self._quorum_losses = quorum_losses
-        self._epoch: Optional[int] = None
-        self._last: Optional[ServiceRecord] = None  # of the present owner
+        self._epoch: int | None = None
+        self._last: ServiceRecord | None = None  # of the present owner
         self._last_at = self._counted_at = self._ended_at = -math.inf
         self._has_owner = True
         self._is_starting = False  # the present owner has not been seen to run the group
         self._has_seen_start = False  # so the present owner's totals are all new
-        self._silence: Optional[Step] = None  # the loss of an owner that may yet return
-        self._unproven: Optional[_Tally] = None  # the last outage, until a record proves its end
-        self._is_move_planned: Optional[bool] = None  # None unless the ledger shows a stop or start in progress
+        self._silence: Step | None = None  # the loss of an owner that may yet return
+        self._unproven: _Tally | None = None  # the last outage, until a record proves its end
+        self._is_move_planned: bool | None = None  # None unless the ledger shows a stop or start in progress
         self._clock = ""
         self._doubt_s = 0.0  # how far the clock may have jumped since `_counted_at`
 

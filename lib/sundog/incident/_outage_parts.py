@@ -6,7 +6,8 @@ move of the group. An outage with a single part is left as it is.
 """
 
 from bisect import bisect_left, bisect_right
-from typing import Any, Iterator, Optional, Sequence
+from collections.abc import Iterator, Sequence
+from typing import Any
 
 from sundog.incident import entry_fields, outage_record
 from sundog.incident._application_records import APPLICATION_RECORD, MeterRecord, list_meter_records, split_subject
@@ -135,8 +136,8 @@ class _Divider:
         self.steps: dict[int, list[tuple[Part, Entry]]] = {}
         self._of_applications: dict[str, Part] = {}
         self._of_resources: dict[str, Part] = {}  # those that have failed
-        self._move: Optional[Part] = None  # until the group runs again
-        self._recovering: Optional[Part] = None  # the last to have a resource restarted
+        self._move: Part | None = None  # until the group runs again
+        self._recovering: Part | None = None  # the last to have a resource restarted
         beginning: dict[int, dict[str, Outage]] = {}
         for outage in outages:
             beginning.setdefault(outage.first, {})[split_subject(outage.group)[1]] = outage
@@ -157,7 +158,7 @@ class _Divider:
             self.parts.append(Part(position))
         return self.parts[-1]
 
-    def _find_failed_part(self, position: int, resource: str) -> Optional[Part]:
+    def _find_failed_part(self, position: int, resource: str) -> Part | None:
         """Return the open part to which a record about this resource belongs."""
         known = self._of_resources.get(resource) or self._of_applications.get(resource)
         candidates = [known] if known else reversed(self.parts)

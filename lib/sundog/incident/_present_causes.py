@@ -1,6 +1,7 @@
 """Finds in the status the root causes of an incident, so that it has the same cause and next step. Pure."""
 
-from typing import Any, Mapping, Optional, Sequence
+from collections.abc import Mapping, Sequence
+from typing import Any
 
 from sundog.health.problem_codes import OUTAGE_CODES
 from sundog.health.problem_folds import fold_problems
@@ -19,7 +20,7 @@ _LATEST_ONSET_S = 30.0
 class RootCauses:
     """`status` is None if the coordinator does not answer."""
 
-    def __init__(self, status: Optional[Mapping[str, Any]]) -> None:
+    def __init__(self, status: Mapping[str, Any] | None) -> None:
         self._folds: list[list[Problem]] = fold_problems(status.get("problems", ()) if status else ())
         self._groups = status.get("groups", {}) if status else {}
 

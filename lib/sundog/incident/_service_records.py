@@ -1,7 +1,8 @@
 """The cumulative record that an owner keeps of a group's downtime. It is the field `meter` of its history entries."""
 
+from collections.abc import Sequence
 from enum import IntEnum
-from typing import NamedTuple, Sequence
+from typing import NamedTuple
 
 #: The states of a group on its owner.
 DOWN = "down"

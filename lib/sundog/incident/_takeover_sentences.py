@@ -1,6 +1,6 @@
 """The headline of a takeover's incident, and the steps that remain once the sites have reconnected. Pure."""
 
-from typing import Iterator
+from collections.abc import Iterator
 
 from sundog.incident.model import Incident, Takeover
 from sundog.incident.outcome_sentences import join_names

@@ -7,7 +7,8 @@ The records of an abandoned takeover leave the history. Its author therefore fil
 that continues, with the groups that it has run meanwhile (`refile_abandoned`).
 """
 
-from typing import Any, Iterator, Sequence
+from collections.abc import Iterator, Sequence
+from typing import Any
 
 from sundog.incident import model
 from sundog.incident.double_runs import DoubleRunEvidence, collect_runs

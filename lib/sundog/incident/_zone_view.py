@@ -1,6 +1,6 @@
 """Cuts incidents down to what they meant for one zone. Their own reports may quote the zone's neighbours."""
 
-from typing import Mapping, Optional
+from collections.abc import Mapping
 
 from sundog import runtime
 from sundog.incident import correlate, history_files
@@ -37,7 +37,7 @@ def _summarise(view: Incident) -> Answer:
     }
 
 
-def restrict_to_zones(incident: Incident, group: str, part_times: Mapping[str, str]) -> Optional[Incident]:
+def restrict_to_zones(incident: Incident, group: str, part_times: Mapping[str, str]) -> Incident | None:
     """Return what the incident has meant for these resources and monitors of the group, or None if it was nothing.
 
     The records decide whether the group had other applications, because a neighbour may have left it since.

@@ -6,8 +6,9 @@ may fill only its share of a journal file; further lines go only to its own file
 
 import heapq
 import os
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
-from typing import Any, Iterable, Iterator, Mapping, NamedTuple, Optional
+from typing import Any, NamedTuple
 
 from sundog.incident.entry_parser import stream_entries
 from sundog.incident.journal_order import seq_of
@@ -37,7 +38,7 @@ BY_CODE = {
 }
 
 
-def audit_file_for(entry: Mapping[str, Any]) -> Optional[AuditFile]:
+def audit_file_for(entry: Mapping[str, Any]) -> AuditFile | None:
     """Return the audit file that also stores this entry, if any.
 
     Any user can cause a refusal, so a refused request goes to the file of refusals whatever its code.
@@ -57,7 +58,7 @@ def merge_audit_files(journal: str, entries: Iterable[Mapping[str, Any]]) -> Ite
 
 def merge_in_order(files: Iterable[Iterable[Any]]) -> Iterator[dict[str, Any]]:
     """Merge the files of one host in the order of writing. An entry that is in two files is yielded once."""
-    last: Optional[dict[str, Any]] = None
+    last: dict[str, Any] | None = None
     for _, entry in heapq.merge(*map(_numbered, files), key=lambda pair: pair[0]):
         if entry != last or not seq_of(entry):
             yield entry

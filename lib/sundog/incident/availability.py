@@ -1,7 +1,7 @@
 """Computes the availability of each group over a period, and its downtime on each day."""
 
 import time
-from typing import Iterable, Mapping, Optional, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 
 from sundog import runtime
 from sundog.incident import downtime_totals
@@ -32,7 +32,7 @@ def tally_outages(
     history: Sequence[Entry],
     outages: Iterable[Outage],
     now: float,
-    earlier: Optional[Checkpoint] = None,
+    earlier: Checkpoint | None = None,
     days: int = PERIOD_DAYS,
     not_before: Mapping[str, float] = {},
 ) -> dict[str, Plain]:

@@ -5,7 +5,7 @@ either begins to remember something else, its records must be selected here.
 """
 
 from bisect import bisect_left
-from typing import Iterator, Sequence
+from collections.abc import Iterator, Sequence
 
 from sundog.core.cause import codes
 from sundog.incident import entry_fields

@@ -7,7 +7,8 @@ records. docs/developer/subsystems.md explains the two checkpoints of a node.
 import json
 import os
 import zlib
-from typing import NamedTuple, Optional, Sequence
+from collections.abc import Sequence
+from typing import NamedTuple
 
 from sundog.incident.downtime_totals import Span, Totals, merge_totals
 from sundog.incident.history_merge import BEFORE_ALL, Mark
@@ -43,7 +44,7 @@ def encode_checkpoint(checkpoint: Checkpoint) -> bytes:
     return b"%d\n%s" % (zlib.crc32(body), body)
 
 
-def decode_checkpoint(data: bytes, with_totals: bool = True) -> Optional[Checkpoint]:
+def decode_checkpoint(data: bytes, with_totals: bool = True) -> Checkpoint | None:
     """Return None if the data is damaged."""
     checksum, _, body = data.partition(b"\n")
     if checksum != b"%d" % zlib.crc32(body):
@@ -58,7 +59,7 @@ def decode_checkpoint(data: bytes, with_totals: bool = True) -> Optional[Checkpo
         return None
 
 
-def read_checkpoint(folder: str, name: str, with_totals: bool = True) -> Optional[Checkpoint]:
+def read_checkpoint(folder: str, name: str, with_totals: bool = True) -> Checkpoint | None:
     """Return None if the file is missing, unreadable or damaged."""
     try:
         return decode_checkpoint(read_checkpoint_file(folder, name), with_totals)

@@ -1,7 +1,7 @@
 """Moves a checkpoint to a later cut. Pure."""
 
 import math
-from typing import Callable, Iterable
+from collections.abc import Callable, Iterable
 
 from sundog.incident import history_merge
 from sundog.incident._outage_parts import find_all_outages

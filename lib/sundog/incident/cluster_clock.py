@@ -7,7 +7,7 @@ clock.
 
 import contextlib
 import json
-from typing import Callable, Optional
+from collections.abc import Callable
 
 from sundog import runtime
 from sundog.atomic_files import write_atomically
@@ -34,7 +34,7 @@ class ClusterClock:
         self._path = path
         self.monotonic = monotonic
         self._wall = wall
-        self._leader_wall_offset: Optional[float] = None
+        self._leader_wall_offset: float | None = None
         kept = _load_offset(path)
         self._offset = kept or ClusterClockReading(runtime.current().random_bytes(4).hex(), wall() - monotonic())
         if kept is None:
@@ -70,13 +70,13 @@ class ClusterClock:
             write_atomically(self._path, json.dumps(self._offset).encode(), sync=False)
 
 
-def read_cluster_clock(path: str) -> Optional[ClusterClockReading]:
+def read_cluster_clock(path: str) -> ClusterClockReading | None:
     """Return the current reading for a process other than the coordinator, or None if it is unknown."""
     offset = _load_offset(path)
     return offset and ClusterClockReading(offset.id, runtime.current().monotonic() + offset.seconds)
 
 
-def _load_offset(path: str) -> Optional[ClusterClockReading]:
+def _load_offset(path: str) -> ClusterClockReading | None:
     try:
         with open(path, encoding="ascii") as file:
             clock, offset = json.load(file)

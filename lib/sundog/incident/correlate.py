@@ -15,8 +15,8 @@ An incident's ID is the ledger version of its first entry, with the node's name 
 Instants (`at`) are on the scale of `timestamps.Stopwatch`.
 """
 
+from collections.abc import Iterable, Sequence
 from heapq import merge
-from typing import Iterable, Optional, Sequence
 
 from sundog.core.cause import codes
 from sundog.incident import entry_fields
@@ -77,7 +77,7 @@ _STATES = {
 
 
 def build_incidents(
-    entries: Iterable[Entry], now: float, warnings: bool = False, ids: Optional[IncidentIds] = None
+    entries: Iterable[Entry], now: float, warnings: bool = False, ids: IncidentIds | None = None
 ) -> list[Incident]:
     """Return all incidents and planned work, oldest first.
 
@@ -147,21 +147,21 @@ class _Correlator:
     def __init__(self, parts: OutageParts, ids: IncidentIds) -> None:
         self._outages = OutageIndex(parts.of_groups)
         self._steps = parts.steps
-        self._part: Optional[Part] = None  # of the current entry, if its group's outage is divided
+        self._part: Part | None = None  # of the current entry, if its group's outage is divided
         self._of_part: dict[Part, IncidentDraft] = {}  # only the open parts
         self._counted: set[Outage] = set()
         self.incidents: list[IncidentDraft] = []
         self._place = 0
         self._ids = ids
         self._recent: list[IncidentDraft] = []  # the unplanned incidents that a new failure may join
-        self._planned: Optional[IncidentDraft] = None
+        self._planned: IncidentDraft | None = None
         self._of_group: dict[str, IncidentDraft] = {}  # group -> its latest incident
         self._lost: dict[str, IncidentDraft] = {}  # node -> its incident
         self._expected_until: dict[str, float] = {}  # node -> until when its silence is planned
         self._shut_down: set[str] = set()  # groups that have stopped without the ledger's knowledge
         self._final_lines: dict[str, tuple[float, Entry]] = {}
-        self._leaderless: Optional[IncidentDraft] = None  # only in the history of an earlier release
-        self._quorum_loss: Optional[tuple[QuorumLoss, IncidentDraft]] = None  # the latest
+        self._leaderless: IncidentDraft | None = None  # only in the history of an earlier release
+        self._quorum_loss: tuple[QuorumLoss, IncidentDraft] | None = None  # the latest
 
     def add_entry(self, position: int, at: float, entry: Entry) -> None:
         code = str(entry["code"])
@@ -286,7 +286,7 @@ class _Correlator:
             incident.group_causes[outage.group] = incident.cause
             incident.ended = ""
 
-    def _find_quorum_incident(self, at: float, entry: Entry) -> Optional[IncidentDraft]:
+    def _find_quorum_incident(self, at: float, entry: Entry) -> IncidentDraft | None:
         """Return the loss of quorum, if the entry is about a node or an owner that has not been heard since."""
         if self._quorum_loss is None or not ("heard_s" in entry or entry["code"] == "NODE-DOWN"):
             return None
@@ -337,7 +337,7 @@ class _Correlator:
     def _list_incidents_of_parts(self, group: str) -> list[IncidentDraft]:
         return [incident for part, incident in self._of_part.items() if part.outage.group == group]
 
-    def _find_outage(self, group: str) -> Optional[Outage]:
+    def _find_outage(self, group: str) -> Outage | None:
         return self._part.outage if self._part else self._outages.find(group, self._place)
 
     def _on_group_entry(self, name: str, at: float, entry: Entry) -> None:
@@ -429,7 +429,7 @@ class _Correlator:
         outage = self._find_outage(group)
         return outage is not None and outage.last > self._place
 
-    def _count_outage(self, group: OutcomeDraft) -> Optional[Outage]:
+    def _count_outage(self, group: OutcomeDraft) -> Outage | None:
         """Return the group's outage at the current entry. It counts for the first incident that meets it."""
         outage = self._find_outage(group.name)
         if outage is not None and outage not in self._counted:

@@ -5,8 +5,9 @@ quorum no node sees it, but the merged history has the records of both generatio
 generation counts only up to its last evidence, because the ledger of a dead site says for ever that its groups run.
 """
 
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from typing import Iterator, NamedTuple, Optional, Sequence
+from typing import NamedTuple
 
 from sundog.incident.model import DoubleRun, Entry
 from sundog.incident.timestamps import parse_timestamp
@@ -30,7 +31,7 @@ class _GroupRun:
 
     start: Entry
     last: Entry
-    end: Optional[Entry] = None
+    end: Entry | None = None
 
 
 def seconds_between(earlier: Entry, later: Entry) -> float:

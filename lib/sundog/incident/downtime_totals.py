@@ -3,8 +3,9 @@
 outage_record.py decides what an outage is. Nothing here expires by a clock, which may be wrong.
 """
 
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby
-from typing import Iterable, Iterator, NamedTuple, Sequence
+from typing import NamedTuple
 
 from sundog.incident._application_records import name_subject
 from sundog.incident.entry_fields import Entry

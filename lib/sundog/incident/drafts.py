@@ -1,6 +1,7 @@
 """The changing state of an incident and its groups, while correlate.py reads the history."""
 
-from typing import Any, Sequence
+from collections.abc import Sequence
+from typing import Any
 
 from sundog.incident.failure_origins import NODE, FailureOrigin, has_same_origin
 from sundog.incident.model import OFF, SERVES, UNKNOWN, Entry, GroupOutcome, Incident, LostNode

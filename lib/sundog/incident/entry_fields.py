@@ -1,6 +1,7 @@
 """Extracts the data of a journal or history entry. The text is parsed only for older entries, which have no fields."""
 
-from typing import Any, Mapping
+from collections.abc import Mapping
+from typing import Any
 
 from sundog.core.cause import codes, legacy, sentences
 from sundog.core.cause.codes import Cause

@@ -8,8 +8,9 @@ Earlier releases keep the key when they pass a history record on, and no digest 
 """
 
 import json
+from collections.abc import Mapping
 from functools import cached_property
-from typing import Any, Mapping
+from typing import Any
 
 from sundog import message_codec
 from sundog.messages import Message, msg, plain

@@ -8,9 +8,10 @@ import json
 import math
 import os
 import stat
+from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Any, BinaryIO, Iterator, Optional
+from typing import Any, BinaryIO
 
 from sundog.errors import SundogError
 from sundog.incident.entry_messages import unpack_entry
@@ -66,7 +67,7 @@ class SkippedData:
         return join("; ", parts)
 
 
-def stream_entries(path: str, damage: Optional[SkippedData] = None) -> Iterator[dict[str, Any]]:
+def stream_entries(path: str, damage: SkippedData | None = None) -> Iterator[dict[str, Any]]:
     """Yield the entries of a file in its order, and count the other lines in `damage`. Raises OSError."""
     with open(path, "rb") as file:
         yield from _entries(file, SkippedData() if damage is None else damage)
@@ -134,13 +135,13 @@ def _integer(number: str) -> int:
 _DECODER = json.JSONDecoder(parse_float=_finite, parse_constant=_finite, parse_int=_integer)
 
 
-def parse_entry(line: bytes) -> Optional[dict[str, Any]]:
+def parse_entry(line: bytes) -> dict[str, Any] | None:
     """Return the entry on a line, with the IDs of its messages, or None."""
     stored = parse_stored_entry(line)
     return None if stored is None else unpack_entry(stored)
 
 
-def parse_stored_entry(line: bytes) -> Optional[dict[str, Any]]:
+def parse_stored_entry(line: bytes) -> dict[str, Any] | None:
     """Return the entry on a line in its stored form, or None. A crash can leave NUL bytes before the next line."""
     if len(line) > LONGEST_LINE + 1:
         return None

@@ -3,7 +3,8 @@
 Every node's history has the leader's decisions. The owner's journal shows how the owner carried them out.
 """
 
-from typing import Any, Iterable, Mapping, NamedTuple, Optional, Sequence
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any, NamedTuple
 
 from sundog.core.cause import codes
 from sundog.incident import entry_fields, timestamps
@@ -83,10 +84,10 @@ class GroupMove(NamedTuple):
     target: str
     why: str
     phases: tuple[TimelinePhase, ...]
-    away_s: Optional[float]
+    away_s: float | None
     at_least: bool = False
 
-    def lasted(self, kind: str) -> Optional[float]:
+    def lasted(self, kind: str) -> float | None:
         found = [phase.took_s for phase in self.phases if phase.kind == kind]
         return sum(found) if found else None
 
@@ -204,7 +205,7 @@ def with_first_checks(group_moves: Sequence[GroupMove], entries: Iterable[Entry]
     return answered
 
 
-def find_moves(entries: Iterable[Entry], group: str, outages: Optional[Sequence[Outage]] = None) -> list[GroupMove]:
+def find_moves(entries: Iterable[Entry], group: str, outages: Sequence[Outage] | None = None) -> list[GroupMove]:
     """Return the completed moves since the group was last created, oldest first.
 
     `outages` are those of the same entries, if the caller has them.
@@ -266,9 +267,9 @@ class _MoveBuilder:
         self._why = self._source = self._owner = ""
         self._silent: dict[str, tuple[float, float]] = {}  # node -> its last heartbeat, and when it was declared down
         self._released: dict[str, tuple[float, float]] = {}  # the same for an owner whose group awaits a new one
-        self._unhealthy_step: Optional[TimelineStep] = None
+        self._unhealthy_step: TimelineStep | None = None
         self._starts_on = ""
-        self._served: Optional[tuple[float, int]] = None  # time and position: the open start ended an outage
+        self._served: tuple[float, int] | None = None  # time and position: the open start ended an outage
         self._is_removed = False
         self._to_wall_s = 0.0  # from the stopwatch to the time of day, at the last entry
 
@@ -289,7 +290,7 @@ class _MoveBuilder:
             self._phases = []
             self._silent = {}
 
-    def note_service(self, at: float, outage: Optional[Outage]) -> None:
+    def note_service(self, at: float, outage: Outage | None) -> None:
         """Remember the entry just read, if the new owner ended the outage with it."""
         if outage and outage.last == self._position and outage.target == self._starts_on:
             self._served = self._served or (at, self._position)
@@ -317,7 +318,7 @@ class _MoveBuilder:
         self._served = None
         self._phases.append(TimelinePhase(kind, text, at, at, node=node))
 
-    def _close(self, at: float, entry: Optional[Entry] = None) -> None:
+    def _close(self, at: float, entry: Entry | None = None) -> None:
         if self._phases:
             self._phases[-1] = self._phases[-1]._replace(
                 end=max(at, self._phases[-1].begin), steps=parse_steps(at, entry)
@@ -463,7 +464,7 @@ def _describe_step(key: str) -> str:
     return msg("monitor {monitor}", monitor=name) if kind == "monitor" else key
 
 
-def parse_steps(at: float, entry: Optional[Entry]) -> tuple[TimelineStep, ...]:
+def parse_steps(at: float, entry: Entry | None) -> tuple[TimelineStep, ...]:
     """Return the steps of an entry, ordered by their start.
 
     The field `steps` maps a name such as "zpool data" to the seconds before the entry at which the step began and

@@ -1,6 +1,6 @@
 """Identifies the failures in an incident by codes and fields, to tell a new failure from a repeated one. Pure."""
 
-from typing import Iterable, Iterator
+from collections.abc import Iterable, Iterator
 
 from sundog.core.cause import codes
 from sundog.incident import entry_fields

@@ -1,7 +1,8 @@
 """Adds to incidents what else the history knows of each group: its error output, lost writes and double runs. Pure."""
 
 from bisect import bisect_right
-from typing import Any, Iterator, Mapping, Optional, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
 
 from sundog.core.cause import codes
 from sundog.incident import entry_fields
@@ -39,7 +40,7 @@ def add_group_details(incidents: Sequence[Incident], history: Sequence[Entry]) -
                     found["last_round"] = rounds[_identify_start(entry)]
                 _append(result, index, entry["group"], "lost_writes", found)
     periods = _GroupPeriods(incidents)
-    shown: dict[tuple[Optional[int], str], set[tuple[str, ...]]] = {}
+    shown: dict[tuple[int | None, str], set[tuple[str, ...]]] = {}
     for group, at, excerpt in _iter_excerpts(history):
         nearest = periods.find_incident(group, at)
         keys = shown.setdefault((nearest, group), set())
@@ -100,7 +101,7 @@ def _with_configuration_changes(incident: Incident) -> Incident:
     )
 
 
-def _name_change(entry: Optional[Entry], why: str) -> str:
+def _name_change(entry: Entry | None, why: str) -> str:
     if entry is None or not why:
         return why
     version = entry.get("fields", {}).get("config_version")
@@ -112,7 +113,7 @@ def _name_change(entry: Optional[Entry], why: str) -> str:
     return why
 
 
-def _append(incidents: list[Incident], index: Optional[int], group: str, field: str, item: Mapping[str, Any]) -> None:
+def _append(incidents: list[Incident], index: int | None, group: str, field: str, item: Mapping[str, Any]) -> None:
     """Add an item to a field of a group's outcome, unless it is there already."""
     if index is None:
         return
@@ -148,7 +149,7 @@ class _GroupPeriods:
         for periods in self._periods.values():
             periods.sort()
 
-    def find_incident(self, group: str, at: float) -> Optional[int]:
+    def find_incident(self, group: str, at: float) -> int | None:
         """Return the index of the group's incident at this time, or of one that is very close to it."""
         periods = self._periods.get(group, [])
         after = bisect_right(periods, (at, float("inf"), 0))

@@ -1,6 +1,6 @@
 """Cuts incidents down to what the administrator of single groups may see. Pure."""
 
-from typing import Optional, Sequence
+from collections.abc import Sequence
 
 from sundog.incident.model import Incident
 
@@ -8,7 +8,7 @@ from sundog.incident.model import Incident
 _NODE_CODES = ("NODE-DOWN", "JOINED", "NODE-REMOVED", "NO-LEADER", "LEADER-BACK")
 
 
-def restrict_to_groups(incidents: list[Incident], groups: Optional[Sequence[str]]) -> list[Incident]:
+def restrict_to_groups(incidents: list[Incident], groups: Sequence[str] | None) -> list[Incident]:
     """Return the incidents that concern these groups, without the parts about other groups. None means all groups."""
     if groups is None:
         return incidents

@@ -2,7 +2,8 @@
 
 import os
 import stat
-from typing import Any, Iterator, Optional
+from collections.abc import Iterator
+from typing import Any
 
 from sundog import message_codec
 from sundog.errors import ConfigProblem
@@ -26,7 +27,7 @@ class History(list[dict[str, Any]]):
         super().__init__()
         self.skipped: list[str] = []  # a description of the skipped data in each damaged file
         self.is_shared = False  # False: only this node's view, as earlier releases kept it
-        self.now: Optional[ClusterClockReading] = None
+        self.now: ClusterClockReading | None = None
         self.local: list[dict[str, Any]] = []  # this node's own view
         self.earlier: list[dict[str, Any]] = []  # the part of `local` from before the current ledger began
 
@@ -54,7 +55,7 @@ def read_history(folder: str = DIRECTORY) -> History:
     return history
 
 
-def read_clock(folder: str) -> Optional[ClusterClockReading]:
+def read_clock(folder: str) -> ClusterClockReading | None:
     return cluster_clock.read_cluster_clock(_CLOCK) if folder == DIRECTORY else None
 
 
@@ -68,7 +69,7 @@ def iter_local_history(folder: str, skipped: list[str]) -> Iterator[dict[str, An
         yield from read_history_file(os.path.join(folder, name), skipped)
 
 
-def parse_bare_record(line: bytes) -> Optional[dict[str, Any]]:
+def parse_bare_record(line: bytes) -> dict[str, Any] | None:
     """Return the record on a line, or None. Its text cannot be translated, which saves time and memory."""
     record = entry_parser.parse_stored_entry(line)
     if record is None or not (history_merge.is_valid(record) and history_merge.is_shared(record)):

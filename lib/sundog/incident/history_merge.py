@@ -39,7 +39,8 @@ Records are ordered by the ledger's version, never by a clock.
 Only _earlier_outages.py reads `heard`, `rebooted_s`, and the `down_s` of SERVICE-UP.
 """
 
-from typing import Any, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Any
 
 from sundog.core.cause import codes
 from sundog.incident import entry_fields

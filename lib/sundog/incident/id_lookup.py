@@ -1,7 +1,7 @@
 """Finds an incident by an ID that one node gave it, perhaps in a mail, before the nodes merged their histories."""
 
 import re
-from typing import Optional, Sequence
+from collections.abc import Sequence
 
 from sundog.incident.model import Entry, Incident
 
@@ -11,7 +11,7 @@ _ID = re.compile(r"(?P<version>[0-9]{1,20})(?:-(?P<node>[^+]+))?(?:\+(?P<repeat>
 _ENDINGS = ("JOINED", "NODE-REMOVED", "LEADER-BACK", "RESOURCE-WELL", "ADOPTED")
 
 
-def find_incident(incidents: Sequence[Incident], wanted: str) -> Optional[Incident]:
+def find_incident(incidents: Sequence[Incident], wanted: str) -> Incident | None:
     """Return the incident with this ID, or else the incident that contains the entry from which the ID was made."""
     exact = next((incident for incident in incidents if incident.id == wanted), None)
     parts = _ID.fullmatch(wanted)

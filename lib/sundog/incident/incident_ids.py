@@ -1,6 +1,6 @@
 """Numbers the incidents that begin in the same version of the ledger, also across a checkpoint. Pure."""
 
-from typing import Mapping, Optional
+from collections.abc import Mapping
 
 from sundog.incident.history_merge import BEFORE_ALL, Entry, Mark, record_key, record_mark
 
@@ -16,7 +16,7 @@ class IncidentIds:
     """
 
     def __init__(
-        self, cut: Mark = BEFORE_ALL, counts: Mapping[str, int] = {}, given: Optional[Mapping[str, str]] = None
+        self, cut: Mark = BEFORE_ALL, counts: Mapping[str, int] = {}, given: Mapping[str, str] | None = None
     ) -> None:
         self._cut = cut
         self._counts_at_cut = counts

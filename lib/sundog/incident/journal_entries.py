@@ -3,10 +3,11 @@
 import heapq
 import os
 from collections import deque
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from datetime import datetime, timedelta, timezone
-from typing import Any, Iterable, Iterator, Mapping, Optional, Sequence
+from datetime import UTC, datetime, timedelta
+from typing import Any
 
 from sundog.config.fields import BadValue, Duration
 from sundog.incident import journal_order
@@ -122,7 +123,7 @@ def parse_time_argument(text: str, now: datetime) -> str:
     except (BadValue, OverflowError):
         at = _parse_clock_time(word, now)
     try:
-        return at.astimezone(timezone.utc).isoformat(timespec="milliseconds").replace("+00:00", "Z")
+        return at.astimezone(UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
     except OverflowError:
         raise BadValue(
             msg("{word!r} is not a valid time: use {time_examples}", word=word, time_examples=TIME_EXAMPLES)
@@ -150,7 +151,7 @@ def _parse_clock_time(word: str, now: datetime) -> datetime:
         ) from None
 
 
-def iter_journal_file(path: str, damage: Optional[SkippedData] = None) -> Iterator[Entry]:
+def iter_journal_file(path: str, damage: SkippedData | None = None) -> Iterator[Entry]:
     """Yield the entries of a file that an operator has named.
 
     Raises NoJournal if the file is unreadable, or has only other lines.

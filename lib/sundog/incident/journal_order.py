@@ -4,8 +4,9 @@ An entry has the wall clock (`time`), the host's monotonic clock (`at`) and its 
 The wall clock was set back between two entries if it has advanced less than the monotonic clock.
 """
 
-from datetime import datetime, timezone
-from typing import Any, Iterable, Iterator, Mapping, NamedTuple, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from datetime import UTC, datetime
+from typing import Any, NamedTuple
 
 Entry = Mapping[str, Any]
 
@@ -38,7 +39,7 @@ def parse_entry_time(time: str) -> float:
 
 
 def format_entry_time(wall_s: float) -> str:
-    return datetime.fromtimestamp(max(wall_s, 0), timezone.utc).isoformat(timespec="milliseconds")[:-6] + "Z"
+    return datetime.fromtimestamp(max(wall_s, 0), UTC).isoformat(timespec="milliseconds")[:-6] + "Z"
 
 
 def seq_of(entry: Entry) -> int:

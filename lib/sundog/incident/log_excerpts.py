@@ -1,6 +1,7 @@
 """Formats the excerpt of a resource's log for a terminal. Pure."""
 
-from typing import Any, Callable, Mapping
+from collections.abc import Callable, Mapping
+from typing import Any
 
 from sundog.messages import join, msg
 from sundog.text import printable

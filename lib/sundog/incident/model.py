@@ -1,6 +1,7 @@
 """The data model of an incident, which commands, the console and alerts share."""
 
-from typing import Any, Mapping, NamedTuple, Optional, Sequence
+from collections.abc import Mapping, Sequence
+from typing import Any, NamedTuple
 
 Entry = Mapping[str, Any]
 
@@ -29,7 +30,7 @@ class GroupOutcome(NamedTuple):
     was: str  # the node where it was online before; "" if none
     node: str  # the node where it is, or to which it is moving
     since: str  # when it entered this state, in UTC
-    away_s: Optional[float]
+    away_s: float | None
     why: str  # the reason for this state
     code: str  # the journal code that reported this state
     cause: str = ""  # why this group became unavailable
@@ -39,8 +40,8 @@ class GroupOutcome(NamedTuple):
     lost_writes: Sequence[Mapping[str, Any]] = ()
     double_runs: Sequence[Mapping[str, Any]] = ()
     outages: int = 1  # `away_s` is the sum of this many
-    min_s: Optional[float] = None  # the bounds of `away_s`, if the history gives them
-    max_s: Optional[float] = None
+    min_s: float | None = None  # the bounds of `away_s`, if the history gives them
+    max_s: float | None = None
 
     @property
     def has_replica_loss(self) -> bool:
@@ -108,13 +109,13 @@ class Incident(NamedTuple):
     late: bool  # no node saw it happen, only its result
     own: bool  # it changed nothing in the ledger, so the node `by` reports it instead of the leader
     entries: tuple[Entry, ...]
-    finding: Optional[NodeFinding] = None  # set if the incident is only about this finding
+    finding: NodeFinding | None = None  # set if the incident is only about this finding
     by: str = ""  # the node that has opened an `own` incident
-    lasted_s: Optional[float] = None  # by a monotonic clock; None while it lasts
-    double_run: Optional[DoubleRun] = None  # set if the finding, or a takeover, has a group that ran twice
+    lasted_s: float | None = None  # by a monotonic clock; None while it lasts
+    double_run: DoubleRun | None = None  # set if the finding, or a takeover, has a group that ran twice
     missing_votes: tuple[str, ...] = ()  # set if the cause is a loss of quorum
     silent_sites: tuple[str, ...] = ()  # the sites with missing votes from which no node was heard
-    takeover: Optional[Takeover] = None
+    takeover: Takeover | None = None
     applications: Sequence[Mapping[str, Any]] = ()  # JSON objects: `IncidentApplication` in control/replies/history.py
 
     def list_named_groups(self) -> set[str]:

@@ -4,8 +4,6 @@ Each of these is a separate incident, so that a full disk does not keep the inci
 cut off opens its incident alone, so the ID does not depend on anything that the other nodes do meanwhile.
 """
 
-from typing import Optional
-
 from sundog.core.cause import sentences
 from sundog.incident import entry_fields
 from sundog.incident.entry_fields import WARNING_SOURCES
@@ -30,7 +28,7 @@ class NodeIncidents:
     `found` has each incident with the position of its first entry in the history.
     """
 
-    def __init__(self, ids: Optional[IncidentIds] = None) -> None:
+    def __init__(self, ids: IncidentIds | None = None) -> None:
         self.found: list[tuple[int, Incident]] = []
         self._began_at: list[float] = []
         self._monitors: dict[str, dict[str, int]] = {}  # node -> monitor -> its open incident, as an index of `found`
@@ -140,7 +138,7 @@ class NodeIncidents:
         self.found.append((position, incident))
         self._began_at.append(at)
 
-    def _close(self, index: Optional[int], at: float, entry: Entry) -> None:
+    def _close(self, index: int | None, at: float, entry: Entry) -> None:
         if index is None:
             return
         position, old = self.found[index]

@@ -5,7 +5,8 @@ all others. Instants (`at`) are on the scale of `timestamps.Stopwatch`.
 """
 
 from bisect import bisect_left
-from typing import Any, Iterator, Optional, Sequence, Union
+from collections.abc import Iterator, Sequence
+from typing import Any
 
 from sundog.incident import entry_fields
 from sundog.incident._application_outages import ApplicationOutages
@@ -32,7 +33,7 @@ def find_outages(history: Sequence[Entry], now: float, with_applications: bool =
     """
     stopwatch = Stopwatch()
     losses = OwnerLosses()
-    groups: dict[str, Union[EarlierOutages, MeteredOutages]] = {}
+    groups: dict[str, EarlierOutages | MeteredOutages] = {}
     steps = list(_read_steps(history, stopwatch))
     quorum_losses = find_quorum_losses(steps)
     applications = ApplicationOutages(losses, groups, quorum_losses)
@@ -101,7 +102,7 @@ class OutageIndex:
         self._outages = sorted(outages, key=lambda outage: (outage.group, outage.last))
         self._ends = [(outage.group, outage.last) for outage in self._outages]
 
-    def find(self, group: str, position: int) -> Optional[Outage]:
+    def find(self, group: str, position: int) -> Outage | None:
         index = bisect_left(self._ends, (group, position))
         candidates = self._outages[index : index + 1]
         return next((outage for outage in candidates if outage.group == group and outage.first <= position), None)
@@ -110,7 +111,7 @@ class OutageIndex:
 def _read_steps(history: Sequence[Entry], stopwatch: Stopwatch) -> Iterator[Step]:
     """Yield the records with their instants, but not what the other side did after a forced quorum."""
     superseded = find_superseded(history)
-    decision: Optional[Step] = None
+    decision: Step | None = None
     for position, entry in enumerate(history):
         if position in superseded:
             continue

@@ -1,6 +1,6 @@
 """Finds in the history when a lost owner was last known to run. A part of outage_record.py. Pure."""
 
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog.core.cause import codes
 from sundog.incident import entry_fields
@@ -96,7 +96,7 @@ class OwnerLosses:
         is_first = entry["code"] == "TAKEOVER" and not previous_code and "ledger" not in entry
         return next(reversed(self._down), "") if is_first else ""
 
-    def find_last_heard(self, node: str) -> Optional[Beginning]:
+    def find_last_heard(self, node: str) -> Beginning | None:
         """Return when the nodes without a leader last heard an owner."""
         return max((Beginning(report.heard_at) for report in self._reports if report.node == node), default=None)
 
@@ -106,7 +106,7 @@ class OwnerLosses:
             (report.heard_at + report.wait_s for report in self._reports if report.node == node), default=-_FOREVER
         )
 
-    def find_loss(self, node: str, at: float, entry: Entry, clock: str) -> Optional[Beginning]:
+    def find_loss(self, node: str, at: float, entry: Entry, clock: str) -> Beginning | None:
         """Return when the owner last ran, or None if this entry does not take a group from a lost owner.
 
         `clock` is the cluster clock of the group's previous record. It lasts as long as any node does.

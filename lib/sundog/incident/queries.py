@@ -5,7 +5,8 @@ Commands and the coordinator use the results as plain values.
 
 import os
 from collections import deque
-from typing import Any, Iterable, Mapping, Optional, Sequence
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any
 
 from sundog import runtime
 from sundog.config.fields import quoted
@@ -40,7 +41,7 @@ def incidents(
     wanted: str = "",
     group: str = "",
     planned: bool = False,
-    visible: Optional[Sequence[str]] = None,
+    visible: Sequence[str] | None = None,
     problems: Sequence[Mapping[str, Any]] = (),
     zones: Mapping[str, Mapping[str, str]] = {},
 ) -> Answer:
@@ -82,7 +83,7 @@ def incidents(
 
 
 def _restrict(
-    incidents: list[Incident], groups: Optional[Sequence[str]], zones: Mapping[str, Mapping[str, str]]
+    incidents: list[Incident], groups: Sequence[str] | None, zones: Mapping[str, Mapping[str, str]]
 ) -> list[Incident]:
     if groups is None:
         return incidents
@@ -111,7 +112,7 @@ def _find_by_id(
     listed: list[Incident],
     history: history_files.History,
     now: float,
-    visible: Optional[Sequence[str]],
+    visible: Sequence[str] | None,
     zones: Mapping[str, Mapping[str, str]],
 ) -> Incident:
     """Return the incident with this ID. An ID that has left the cluster history may still be in this node's own

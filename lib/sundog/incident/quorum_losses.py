@@ -5,8 +5,9 @@ If that leader has just been elected, after its own start or loss of quorum, the
 leader has been there all along, and the reports concern only their writers (node_incidents.py).
 """
 
+from collections.abc import Iterable
 from dataclasses import dataclass
-from typing import Iterable, NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog.incident import entry_fields
 from sundog.incident.entry_fields import QUORUM_LOST, Entry
@@ -34,7 +35,7 @@ class TimedRecord(NamedTuple):
 @dataclass
 class QuorumLoss:
     reports: list[TimedRecord]  # QUORUM-LOST and NO-LEADER
-    end: Optional[TimedRecord] = None  # the first sign of a leader
+    end: TimedRecord | None = None  # the first sign of a leader
 
     @property
     def ended_at(self) -> float:

@@ -2,7 +2,8 @@
 
 import os
 import zlib
-from typing import Any, BinaryIO, Iterable, Iterator, NamedTuple, Optional, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Any, BinaryIO, NamedTuple
 
 from sundog.incident import _history_gaps, entry_parser, history_files, history_merge
 from sundog.incident.checkpoint import RECENT, SEALED, Checkpoint, read_checkpoint
@@ -108,7 +109,7 @@ def has_late_record(checkpoint: Checkpoint, added: Iterable[history_merge.Entry]
     return any(record_mark(record) <= checkpoint.cut for record in added)
 
 
-def read_added_records(folder: str, checkpoint: Checkpoint) -> Optional[list[dict[str, Any]]]:
+def read_added_records(folder: str, checkpoint: Checkpoint) -> list[dict[str, Any]] | None:
     """Return the records that were written after the recent checkpoint, or None if the history has been replaced."""
     overflow = _read_after(_history_gaps.find_overflow_file(folder), (0, 0)) or []
     shared = _read_after(os.path.join(folder, HISTORY), checkpoint.bookmarks.get(HISTORY))
@@ -118,7 +119,7 @@ def read_added_records(folder: str, checkpoint: Checkpoint) -> Optional[list[dic
     return list(parse_records(dict.fromkeys([*shared, *own, *overflow])))
 
 
-def read_local_lines(folder: str, bookmark: Optional[Sequence[int]]) -> list[bytes]:
+def read_local_lines(folder: str, bookmark: Sequence[int] | None) -> list[bytes]:
     """Return the lines of this node's own file after a bookmark."""
     path = os.path.join(folder, FILE)
     lines = _read_after(path, bookmark)
@@ -142,7 +143,7 @@ def make_bookmark(path: str) -> tuple[int, int]:
         return size, _checksum_before(file, size)
 
 
-def _read_after(path: str, bookmark: Optional[Sequence[int]]) -> Optional[list[bytes]]:
+def _read_after(path: str, bookmark: Sequence[int] | None) -> list[bytes] | None:
     if bookmark is None or not os.path.isfile(path):
         return None
     try:

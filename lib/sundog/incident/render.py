@@ -1,7 +1,8 @@
 """Renders an incident for operators: the current state first, then the cause and the next steps. Pure."""
 
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from datetime import datetime
-from typing import Any, Callable, Iterable, Iterator, Mapping, Optional, Sequence
+from typing import Any
 
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
@@ -204,7 +205,7 @@ def _first_failure(incident: Incident) -> list[str]:
     return []
 
 
-def _failure_of_entry(entry: Entry) -> Optional[Cause]:
+def _failure_of_entry(entry: Entry) -> Cause | None:
     """Return the failure of a group that an entry reports, with the node where it happened."""
     if entry["code"] in ("RESOURCE-ILL", "RESTARTING", entry_fields.SERVICE_DOWN):
         return entry_fields.entry_check_result(entry).with_code(codes.UNHEALTHY, str(entry["node"]))

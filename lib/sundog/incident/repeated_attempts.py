@@ -10,7 +10,8 @@ clearly longer than the earlier ones. Times are seconds on the host's monotonic 
 
 import re
 from collections import Counter, deque
-from typing import Any, Callable, Optional
+from collections.abc import Callable
+from typing import Any
 
 from sundog.core.cause import codes
 from sundog.incident import entry_fields
@@ -78,7 +79,7 @@ class _Trouble:
         self._errors: set[str] = set()
         self.held: deque[Entry] = deque(maxlen=_MAX_HELD)
         self.has_failed = True  # the current attempt
-        self.up_since: Optional[float] = None
+        self.up_since: float | None = None
         self.longest_up_s = 0.0
         self.failed_starts = 0  # in a row, each seen to its end
 

@@ -1,6 +1,7 @@
 """Measures how long each group took to start and to stop, from the cluster history. Durations are in seconds."""
 
-from typing import Iterable, NamedTuple, Optional, Sequence
+from collections.abc import Iterable, Sequence
+from typing import NamedTuple
 
 from sundog.incident import history_files
 from sundog.incident._outage_parts import OutageParts, find_all_outages
@@ -22,15 +23,15 @@ class GroupDurations(NamedTuple):
     fencings: Sequence[float] = ()
 
     @property
-    def start_s(self) -> Optional[float]:
+    def start_s(self) -> float | None:
         return median(self.starts)
 
     @property
-    def stop_s(self) -> Optional[float]:
+    def stop_s(self) -> float | None:
         return median(self.stops)
 
     @property
-    def away_s(self) -> Optional[float]:
+    def away_s(self) -> float | None:
         """The expected downtime of a stop and a start, if no such downtime has been measured.
 
         A group that has never stopped is assumed to stop as fast as it starts.
@@ -43,20 +44,18 @@ class GroupDurations(NamedTuple):
 class DurationsWithDowntime(GroupDurations):
     """A stop and a start take longer than their outage, so the forecast repeats the downtime that was measured."""
 
-    measured_s: Optional[float] = None
+    measured_s: float | None = None
 
     @property
-    def away_s(self) -> Optional[float]:
+    def away_s(self) -> float | None:
         return super().away_s if self.measured_s is None else self.measured_s
 
 
-def median(values: Sequence[float]) -> Optional[float]:
+def median(values: Sequence[float]) -> float | None:
     return round(sorted(values)[len(values) // 2], 3) if values else None
 
 
-def read_durations_with_downtime(
-    folder: str, groups: Iterable[str]
-) -> dict[str, tuple[GroupDurations, Optional[float]]]:
+def read_durations_with_downtime(folder: str, groups: Iterable[str]) -> dict[str, tuple[GroupDurations, float | None]]:
     """Return also the median downtime of each group's recent switchovers. Raises ConfigProblem."""
     history = history_files.read_history(folder)
     outages: dict[str, list[Outage]] = {}
@@ -68,7 +67,7 @@ def read_durations_with_downtime(
     }
 
 
-def _find_planned_downtime_s(outages: Sequence[Outage]) -> Optional[float]:
+def _find_planned_downtime_s(outages: Sequence[Outage]) -> float | None:
     planned = [item for item in outages if item.is_planned and item.source and item.target not in ("", item.source)]
     return median([item.downtime_s for item in planned[-RECENT_MOVES:] if not item.is_lower_bound])
 

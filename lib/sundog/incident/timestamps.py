@@ -2,8 +2,9 @@
 or are set.
 """
 
-from datetime import datetime, timezone
-from typing import Any, Mapping, NamedTuple, Optional
+from collections.abc import Mapping
+from datetime import UTC, datetime
+from typing import Any, NamedTuple
 
 Entry = Mapping[str, Any]
 #: A follower may record a change this much later than the leader.
@@ -26,7 +27,7 @@ def parse_timestamp(instant: str) -> float:
 
 
 def format_timestamp(at: float) -> str:
-    return datetime.fromtimestamp(max(at, 0.0), timezone.utc).isoformat(timespec="milliseconds").replace("+00:00", "Z")
+    return datetime.fromtimestamp(max(at, 0.0), UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
 
 
 class Stopwatch:
@@ -47,13 +48,13 @@ class Stopwatch:
 
     def __init__(self) -> None:
         self._offsets: dict[str, float] = {}  # clock ID -> the offset from its readings to the common scale
-        self._last_at: Optional[float] = None
+        self._last_at: float | None = None
         self._last_wall = 0.0
         self._last_set_s = 0.0
         #: By clock ID: how far the bridge to that clock may be wrong, if that matters.
         self.doubts_s: dict[str, float] = {}
         self._shared_clocks: set[str] = set()
-        self._last_change: Optional[Entry] = None
+        self._last_change: Entry | None = None
         self._leaderless: set[str] = set()  # the nodes that have reported a loss of quorum since the last change
         self._last_with_quorum = 0.0, 0.0  # the instant and the time of day of the last entry of any other node
 
@@ -108,7 +109,7 @@ class Stopwatch:
             if abs(offset - self._offsets[new]) > _LEDGER_DELAY_S:
                 self._offsets[new] = offset
 
-    def now(self, wall: float, reading: Optional[ClusterClockReading]) -> float:
+    def now(self, wall: float, reading: ClusterClockReading | None) -> float:
         """Return the current time on the same scale."""
         if reading is not None and reading.id in self._offsets:
             return reading.seconds + self._offsets[reading.id]

@@ -4,7 +4,8 @@ The joining host describes itself, and the inviting host runs these pure checks.
 """
 
 import ipaddress
-from typing import Any, Collection, Mapping, Optional, Sequence
+from collections.abc import Collection, Mapping, Sequence
+from typing import Any
 
 from sundog._cautions import after_drain
 from sundog.config.fields import Address, BadValue, Name, Network
@@ -34,7 +35,7 @@ class JoiningHost:
     clock: float  # seconds since 1970, at the time of sending
     controller: str = ""  # the address of its BMC
     site: str = ""
-    votes: Optional[int] = None
+    votes: int | None = None
     subnet: str = ""  # of the address from which it has connected
     inviter_address: str = ""  # to which it has connected
 
@@ -125,7 +126,7 @@ def choose_addresses(joiner: JoiningHost, cluster: Cluster, known_nodes: KnownNo
     return () if is_rejoining else _choose_new_addresses(joiner, cluster)
 
 
-def plan_node(joiner: JoiningHost, cluster: Cluster, known_nodes: KnownNodes, home_site: str) -> Optional[NewNode]:
+def plan_node(joiner: JoiningHost, cluster: Cluster, known_nodes: KnownNodes, home_site: str) -> NewNode | None:
     """Return the node to add, or None if cluster.yaml already lists the host. Raises NotAdmitted."""
     addresses = choose_addresses(joiner, cluster, known_nodes)
     if not addresses:
@@ -229,7 +230,7 @@ def _choose_new_addresses(joiner: JoiningHost, cluster: Cluster) -> tuple[str, .
     return tuple(chosen)
 
 
-def _address_owner(address: str, cluster: Cluster) -> Optional[str]:
+def _address_owner(address: str, cluster: Cluster) -> str | None:
     """Describe what the cluster uses an address for, or return None if it is unused."""
     for node in cluster.nodes.values():
         if address in _normalize_addresses(node.addresses):

@@ -2,7 +2,7 @@
 
 import threading
 import time
-from typing import Callable, Optional
+from collections.abc import Callable
 
 from sundog.errors import SundogError
 from sundog.messages import msg
@@ -29,7 +29,7 @@ class JoinBarrier:
         self._changed = threading.Condition()
         self._arrived = 0
         self._round = 0
-        self._results: dict[int, Optional[SundogError]] = {}
+        self._results: dict[int, SundogError | None] = {}
 
     @property
     def missing(self) -> int:
@@ -67,14 +67,14 @@ class JoinBarrier:
             if self._arrived:
                 self._finish_round(JoinersMissing())
 
-    def _run_action(self) -> Optional[SundogError]:
+    def _run_action(self) -> SundogError | None:
         try:
             self._action()
         except SundogError as error:
             return error
         return None
 
-    def _finish_round(self, error: Optional[SundogError]) -> None:
+    def _finish_round(self, error: SundogError | None) -> None:
         self._results[self._round] = error
         self._round = self._round + 1
         self._arrived = 0

@@ -6,7 +6,7 @@ overwritten.
 
 import contextlib
 import os
-from typing import Mapping
+from collections.abc import Mapping
 
 from sundog.config.install import (
     PRIVATE_MODE,

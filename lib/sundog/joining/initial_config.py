@@ -1,7 +1,7 @@
 """Generates the first cluster.yaml of a cluster, with comments that explain the next steps."""
 
 import ipaddress
-from typing import Optional, Sequence
+from collections.abc import Sequence
 
 from sundog.config.fence_offers import format_offers
 from sundog.config.fields import Name
@@ -36,8 +36,8 @@ class InitialConfig:
     candidates: tuple[str, ...] = ()  # partitions that could be a quorum disk
     controller: str = ""  # the address of the host's BMC
     witness: str = ""  # its address; "" without one
-    pair: Optional[ReplicatedPair] = None
-    machine: Optional[VirtualMachine] = None  # None on a physical host
+    pair: ReplicatedPair | None = None
+    machine: VirtualMachine | None = None  # None on a physical host
     site: str = ""
     standby_site: str = ""
     timeout: str = NEW_CLUSTER_TIMEOUT

@@ -3,7 +3,6 @@
 import hashlib
 import re
 import secrets
-from typing import Optional
 
 from sundog.errors import ConfigProblem
 from sundog.joining.wordlist import WORDS
@@ -57,7 +56,7 @@ def parse_code(text: str) -> str:
     return encode_code(number)
 
 
-def _word_index(word: str) -> Optional[int]:
+def _word_index(word: str) -> int | None:
     """Return the index of a word, or None. The first four letters are enough."""
     if word in WORDS:
         return WORDS.index(word)

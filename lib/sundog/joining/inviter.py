@@ -5,7 +5,7 @@ Nothing changes until all joining hosts have confirmed that they have staged the
 
 import threading
 import time
-from typing import Callable
+from collections.abc import Callable
 
 from sundog import polling
 from sundog.config import yaml_editor

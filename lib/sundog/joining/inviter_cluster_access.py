@@ -1,8 +1,8 @@
 """The inviting host's view of its cluster: reads the configuration, and adds joining hosts to it."""
 
 import os
+from collections.abc import Sequence
 from dataclasses import replace
-from typing import Sequence
 
 from sundog.config.install import install
 from sundog.config.load import load, read_referenced_file, validate

@@ -1,8 +1,9 @@
 """The joining host's side of the join protocol. Nothing is written before the operator confirms."""
 
 import time
+from collections.abc import Callable
 from dataclasses import replace
-from typing import Any, Callable
+from typing import Any
 
 from sundog.config.load import parse
 from sundog.config.model import Cluster

@@ -4,7 +4,6 @@ The certificate is temporary, and proves nothing by itself: see joining/authenti
 """
 
 import select
-import socket
 import ssl
 import time
 from typing import Any
@@ -53,13 +52,13 @@ class JoinConnection:
         def receive_chunk() -> bytes:
             remaining_s = deadline - time.monotonic()
             if remaining_s <= 0:
-                raise socket.timeout
+                raise TimeoutError
             self.sock.settimeout(remaining_s)
             return self.sock.recv(65536)
 
         try:
             return decode_line(self._lines.read_line(receive_chunk, max_bytes))
-        except socket.timeout:
+        except TimeoutError:
             raise JoinConnectionLost(
                 msg("the other host has sent nothing for {within_s:.0f} s", within_s=within_s)
             ) from None

@@ -8,7 +8,8 @@ import socket
 import threading
 import time
 from collections import Counter
-from typing import Any, Callable, Sequence, Union
+from collections.abc import Callable, Sequence
+from typing import Any
 
 from sundog.errors import SundogError
 from sundog.joining import authentication
@@ -43,7 +44,7 @@ class InvitationListener:
         self.salt = authentication.random_bytes()
         self.key = authentication.derive_key(code, self.salt)
         self._listening: list[socket.socket] = []
-        self._unauthenticated: "Counter[str]" = Counter()
+        self._unauthenticated: Counter[str] = Counter()
         self._lock = threading.Lock()
 
     def open(self, addresses: Sequence[str], port: int) -> list[tuple[str, int]]:
@@ -103,7 +104,7 @@ class InvitationListener:
                 _start_thread(self._handle_client, sock, address)
 
     def _handle_client(self, sock: socket.socket, address: str) -> None:
-        to_close: Union[socket.socket, JoinConnection] = sock
+        to_close: socket.socket | JoinConnection = sock
         try:
             try:
                 sock.settimeout(_AUTHENTICATION_TIMEOUT_S)

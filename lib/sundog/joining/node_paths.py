@@ -1,7 +1,8 @@
 """The paths of a node's configuration and state, and the check that a host does not already belong to a cluster."""
 
 import os
-from typing import Any, Mapping, Optional, Protocol
+from collections.abc import Mapping
+from typing import Any, Protocol
 
 from sundog import platforms
 from sundog.config.install import DIRECTORY, FILE
@@ -18,7 +19,7 @@ class LocalCoordinator(Protocol):
     Each method raises SundogError if the coordinator does not respond.
     """
 
-    def running(self) -> Optional[Mapping[str, Any]]:
+    def running(self) -> Mapping[str, Any] | None:
         """Return the coordinator's status, or None if it is not running."""
 
     def quorum(self) -> Mapping[str, Any]: ...

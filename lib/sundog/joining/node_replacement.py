@@ -1,6 +1,6 @@
 """The inviting host's view of its cluster when a reinstalled host replaces a node."""
 
-from typing import Callable, Optional, Sequence
+from collections.abc import Callable, Sequence
 
 from sundog.config.model import Cluster
 from sundog.errors import SundogError
@@ -20,7 +20,7 @@ class ReplacingCluster(InvitingCluster):
         super().__init__(coordinator, places, host)
         self.node = node
         self._revoke = revoke
-        self.version: Optional[int] = None
+        self.version: int | None = None
 
     def with_joiners(self, joiners: Sequence[JoiningHost]) -> tuple[Cluster, Cluster]:
         cluster = self.cluster()

@@ -1,7 +1,7 @@
 """Gives this host a configuration in single mode, unless it has one."""
 
 import os
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog.config.fields import BadValue, Name
 from sundog.config.install import install
@@ -42,7 +42,7 @@ class SingleConfig(NamedTuple):
     is_new: bool
 
 
-def ensure_single_config(name: Optional[str], places: NodePaths, coordinator: LocalCoordinator) -> SingleConfig:
+def ensure_single_config(name: str | None, places: NodePaths, coordinator: LocalCoordinator) -> SingleConfig:
     """Load this host's configuration, or write a first one without groups. Raises ConfigError, SundogError."""
     is_new = not os.path.exists(places.file)
     if is_new:

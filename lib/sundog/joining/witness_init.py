@@ -3,7 +3,6 @@
 import ipaddress
 import os
 from pathlib import Path
-from typing import Optional
 
 from sundog.atomic_files import write_atomically
 from sundog.config import witness_config
@@ -42,7 +41,7 @@ def parse_listen(text: str) -> Server:
     return Server.parse(f"{host}:{WitnessHolder.port}")
 
 
-def choose_listen(run: Run, given: Optional[Server]) -> Server:
+def choose_listen(run: Run, given: Server | None) -> Server:
     """Return `given` if this host has that address, or else the host's only address. Raises SundogError."""
     addresses = host_discovery.find_all_addresses(run)
     if not addresses:
@@ -98,7 +97,7 @@ def install_key(source: str, target: str) -> list[str]:
     return [target]
 
 
-def load_existing(places: NodePaths, cluster: Optional[str], listen: Optional[Server]) -> WitnessConfig:
+def load_existing(places: NodePaths, cluster: str | None, listen: Server | None) -> WitnessConfig:
     """Load witness.yaml, which must agree with the options that were given. Raises ConfigError, ConfigProblem."""
     path = config_path(places)
     settings = witness_config.load(path)

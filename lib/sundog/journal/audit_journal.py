@@ -5,8 +5,8 @@ incident/audit_files.py defines the copies.
 
 import os
 from collections import Counter
+from collections.abc import Callable
 from contextlib import suppress
-from typing import Callable
 
 from sundog import runtime
 from sundog.incident import audit_files, entry_parser
@@ -45,7 +45,7 @@ class AuditedJournal(JournalWriter):
 
     def _measure_shares(self) -> "Counter[AuditFile]":
         """Return the bytes that each kind of line takes in the current file."""
-        used: "Counter[AuditFile]" = Counter()
+        used: Counter[AuditFile] = Counter()
         marks = tuple(f'"code":"{code}"'.encode() for code in audit_files.BY_CODE)
         with suppress(OSError), open(os.open(self.path, os.O_RDONLY | os.O_NONBLOCK), "rb") as file:
             size = os.fstat(file.fileno()).st_size

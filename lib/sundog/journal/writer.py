@@ -3,9 +3,10 @@
 import errno
 import os
 from collections import deque
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from io import FileIO
-from typing import Any, Callable, Mapping, Optional
+from typing import Any
 
 from sundog import runtime
 from sundog.atomic_files import rename
@@ -44,7 +45,7 @@ class JournalWriter:
         entries, is_all = self._read(recent)
         self._recent: deque[Entry] = deque(entries, recent)
         self._has_unread = not is_all  # the files have entries that were never in memory
-        self._file: Optional[FileIO] = None
+        self._file: FileIO | None = None
         self._inode = 0  # of the open file
         self._rotation_failed = False  # the file is too large, and this has been reported
         try:

@@ -6,7 +6,7 @@ older release has no ID, and is left to records.py and matching.py. See docs/dev
 
 import os
 import sys
-from typing import Mapping
+from collections.abc import Mapping
 
 from sundog import _facets
 

@@ -14,8 +14,10 @@ where the text must be Sundog's own: as a clause of the record's code, or as a p
 """
 
 import re
-from functools import lru_cache
-from typing import Any, Iterable, Mapping, Optional, Pattern
+from collections.abc import Iterable, Mapping
+from functools import cache
+from re import Pattern
+from typing import Any
 
 from sundog.language import ENGLISH, current_language
 from sundog.language.translation import translate
@@ -62,7 +64,7 @@ def read_catalogue(code: str) -> dict[str, str]:
     return {**{key.replace("`", "'"): text.replace("`", "'") for key, text in entries.items()}, **entries}
 
 
-@lru_cache(maxsize=None)
+@cache
 def load_catalogue(code: str) -> Mapping[str, str]:
     """Return the result of `read_catalogue`, which is kept for the life of the process."""
     return read_catalogue(code)
@@ -147,7 +149,7 @@ def _translate_clause(text: str, code: str, first_keys: list[tuple[str, str]], l
     return fill(catalogue[key], values)
 
 
-def _match(text: str, keys: list[tuple[str, str]]) -> Optional[tuple[str, dict[str, str]]]:
+def _match(text: str, keys: list[tuple[str, str]]) -> tuple[str, dict[str, str]] | None:
     """Return the first key that matches the text, and the values of its placeholders."""
     for literal, key in keys:
         for pattern in _patterns(key) if literal in text else ():
@@ -157,7 +159,7 @@ def _match(text: str, keys: list[tuple[str, str]]) -> Optional[tuple[str, dict[s
     return None
 
 
-@lru_cache(maxsize=None)
+@cache
 def _templates(code: str, least_words: int = 0) -> list[tuple[str, str]]:
     if not least_words:
         return _rank_keys(load_catalogue(code))
@@ -176,7 +178,7 @@ def _rank_keys(keys: Iterable[str]) -> list[tuple[str, str]]:
     return [(max(literals[key], key=len), key) for key in ranked if len(literals[key]) > 1 and any(literals[key])]
 
 
-@lru_cache(maxsize=None)
+@cache
 def _patterns(key: str) -> list[Pattern[str]]:
     """Return the expressions for a key: one in which a name is one word, and perhaps one in which it is several."""
     is_distinctive = len(re.sub(PLACEHOLDER, "", key)) >= _DISTINCTIVE_LENGTH

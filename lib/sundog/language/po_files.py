@@ -8,8 +8,8 @@ import gettext
 import json
 import re
 from codecs import BOM_UTF8
+from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
-from typing import Callable, Iterable, Iterator
 
 #: Separates the context from the ID in a key, as in gettext.
 CONTEXT_END = "\x04"

@@ -7,8 +7,9 @@ as the wording of an earlier release, goes to matching.py.
 """
 
 import re
-from functools import lru_cache
-from typing import Any, Iterator, Mapping, Optional
+from collections.abc import Iterator, Mapping
+from functools import cache
+from typing import Any
 
 from sundog.language import ENGLISH, current_language
 from sundog.language.matching import PLACEHOLDER, CodeTable, fill, read_files, translate_line, translate_value
@@ -24,7 +25,7 @@ _CHECK_RESULT = "resource-failed"
 _CAUSE_MARK = "\ufffc"
 
 
-@lru_cache(maxsize=None)
+@cache
 def load_codes(language: str, kind: str) -> CodeTable:
     """Return the table of one kind of code: causes, events or problems."""
     return read_files(language, f"codes/{kind}.json")
@@ -45,7 +46,7 @@ def render_cause(cause: Record, language: str) -> Iterator[tuple[str, str]]:
             yield fill(english, {**originals, "check": check}), fill(translated, {**values, "check": translated_check})
 
 
-def translate_record(text: str, language: str, kind: str = "", code: str = "", cause: Optional[Record] = None) -> str:
+def translate_record(text: str, language: str, kind: str = "", code: str = "", cause: Record | None = None) -> str:
     """Translate the text of a record that has this code, and perhaps a cause."""
     if language == ENGLISH or isinstance(text, Message):
         return translate(text, language)
@@ -58,7 +59,7 @@ def translate_record(text: str, language: str, kind: str = "", code: str = "", c
     return translate_line(text, language, clauses)
 
 
-def localise_reason(text: str, cause: Optional[Record]) -> str:
+def localise_reason(text: str, cause: Record | None) -> str:
     """Translate the reason for a group's state, or for a recorded failure."""
     return translate_record(text, current_language(), cause=cause)
 

@@ -6,8 +6,9 @@ The catalogues and their readers are loaded only for a language other than Engli
 from __future__ import annotations
 
 import re
-from functools import lru_cache
-from typing import TYPE_CHECKING, Iterator
+from collections.abc import Iterator
+from functools import cache
+from typing import TYPE_CHECKING
 
 from sundog.language import ENGLISH, LANGUAGES, PSEUDO, current_language
 from sundog.messages import CUT_FROM, Message, plain
@@ -20,7 +21,7 @@ if TYPE_CHECKING:
 _JAPANESE_MARKS = {";": "。", ".": "。", ",": "、"}
 
 
-@lru_cache(maxsize=None)
+@cache
 def load_translations(language: str, for_help: bool = False) -> NullTranslations:
     from sundog.language.po_files import PoTranslations, find_po_files
     from sundog.language.pseudo import PseudoTranslations

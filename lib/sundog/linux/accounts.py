@@ -3,7 +3,7 @@
 import grp
 import pwd
 import re
-from typing import Iterable, Sequence
+from collections.abc import Iterable, Sequence
 
 from sundog.control.operation_table import MANAGE
 from sundog.control.rights import AUTHORISATIONS

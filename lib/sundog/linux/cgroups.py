@@ -5,7 +5,7 @@ process is in it, also after the unit has failed.
 """
 
 import os
-from typing import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 
 from sundog.errors import SundogError
 from sundog.messages import msg, strerror

@@ -2,7 +2,7 @@
 
 import os
 import pwd
-from typing import Sequence
+from collections.abc import Sequence
 
 from sundog.atomic_files import write_atomically
 from sundog.control.rights import CONSOLE_USER

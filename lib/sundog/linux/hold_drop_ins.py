@@ -10,7 +10,7 @@ The condition gets the service's environment, which the service's user may contr
 import contextlib
 import glob
 import os
-from typing import Collection
+from collections.abc import Collection
 
 from sundog.atomic_files import write_atomically
 from sundog.directories import make_directory

@@ -1,8 +1,8 @@
 """Observes the processes, the load and the network of a Linux host, without starting a command."""
 
 import os
+from collections.abc import Callable, Collection
 from contextlib import suppress
-from typing import Callable, Collection, Optional
 
 from sundog import platforms
 from sundog.linux import host_statistics, network_links
@@ -36,7 +36,7 @@ class LinuxHostActivity(HostActivity):
     def is_idle(self, run: Run) -> bool:
         return os.getloadavg()[0] < IDLE_LOAD * (os.cpu_count() or 1) and host_statistics.has_idle_disks()
 
-    def read_memory(self, run: Run) -> Optional[tuple[int, int]]:
+    def read_memory(self, run: Run) -> tuple[int, int] | None:
         memory = host_statistics.read_memory()
         return memory["MemTotal"], memory["MemAvailable"] + host_statistics.read_releasable_zfs_cache()
 
@@ -46,8 +46,8 @@ class LinuxHostActivity(HostActivity):
             names = [line.partition("=")[2].strip("\"'\n") for line in file if line.startswith("PRETTY_NAME=")]
         return ", ".join([*names, f"Linux {os.uname().release}"])
 
-    def read_obtainable_memory(self) -> Optional[int]:
+    def read_obtainable_memory(self) -> int | None:
         return host_statistics.read_obtainable_memory()
 
-    def prepare_network_listener(self, changed: Callable[[], None]) -> Optional[Callable[[], None]]:
+    def prepare_network_listener(self, changed: Callable[[], None]) -> Callable[[], None] | None:
         return network_links.prepare_listener(changed)

@@ -1,7 +1,6 @@
 """A systemd unit of the host as a resource: the type `service` on Linux. The functions raise SundogError."""
 
 import contextlib
-from typing import Optional
 
 from sundog._cautions import interrupting_users
 from sundog.errors import ConfigProblem, SundogError
@@ -28,7 +27,7 @@ def read_unit(run: Run, name: str) -> Properties:
     return systemctl.show(run, [name], _PROPERTIES)[0]
 
 
-def find_defect(name: str, unit: Properties) -> Optional[Problem]:
+def find_defect(name: str, unit: Properties) -> Problem | None:
     """Return the reason why the unit cannot be a resource on this host, if there is one."""
     if unit["LoadState"] == "not-found":
         return Problem(msg("there is no unit {name} on this host", name=name), msg("install it, or correct its name"))
@@ -158,7 +157,7 @@ def check(run: Run, name: str, is_second_look: bool) -> State:
     return State(Condition.ONLINE, describe_state(unit))
 
 
-def find_activity(run: Run, name: str) -> Optional[Activity]:
+def find_activity(run: Run, name: str) -> Activity | None:
     """An enabled unit is not adoptable, because it would come back after a reboot without its group."""
     unit = read_unit(run, name)
     if unit["ActiveState"] in STOPPED_STATES:

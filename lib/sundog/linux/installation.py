@@ -4,7 +4,7 @@ import os
 import pwd
 import shutil
 import time
-from typing import Sequence
+from collections.abc import Sequence
 
 from sundog.config.witness_config import WITNESS_USER
 from sundog.control.rights import CONSOLE_USER

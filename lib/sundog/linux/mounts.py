@@ -1,8 +1,8 @@
 """Tells which paths are on this host's own storage, from the kernel's table of mounts. No file system is accessed."""
 
 import re
+from collections.abc import Sequence
 from pathlib import Path
-from typing import Sequence
 
 MOUNTS = "/proc/self/mounts"
 #: File systems that depend on a server or on a process, so that an access may block forever.

@@ -5,7 +5,7 @@ import os
 import socket
 import struct
 import time
-from typing import Callable, Optional
+from collections.abc import Callable
 
 from sundog.linux import host_statistics
 from sundog.linux.host_statistics import read_text
@@ -19,7 +19,7 @@ _HEADER = struct.Struct("=IH")  # the length and the type of a message
 _MAX_MESSAGE_BYTES = 1 << 16
 
 
-def read_state(link: str) -> Optional[str]:
+def read_state(link: str) -> str | None:
     """Return "up", "down" or "unknown", or None if there is no such interface. Raises OSError."""
     directory = f"{host_statistics.SYS}/class/net/{link}"
     if not os.path.isdir(directory):

@@ -5,9 +5,8 @@ import os
 import pwd
 import stat
 import sys
-from functools import lru_cache
+from functools import cache
 from pathlib import Path
-from typing import Optional
 
 from sundog.errors import SundogError
 from sundog.messages import msg
@@ -19,7 +18,7 @@ _PROBE_TIMEOUT_S = 60.0
 _FIND_PACKAGE = "import os, click, yaml, sundog.version as v; print(os.path.dirname(os.path.realpath(v.__file__)))"
 
 
-@lru_cache(maxsize=None)
+@cache
 def package_digest() -> str:
     """Return a digest of the installed code. The version is not enough: a rebuilt package has the same one."""
     digest = hashlib.sha256()
@@ -50,7 +49,7 @@ def require_usable(run: Run) -> None:
         )
 
 
-def find_closed_path() -> Optional[str]:
+def find_closed_path() -> str | None:
     """Return a directory or file of this installation that unprivileged accounts cannot read, or None."""
     for file in _list_files():
         for path in (*reversed(file.parents), file):

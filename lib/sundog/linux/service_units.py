@@ -5,7 +5,8 @@ it, so that `systemctl stop sundog` returns only when they have stopped.
 """
 
 import sys
-from typing import Mapping, NamedTuple
+from collections.abc import Mapping
+from typing import NamedTuple
 
 from sundog.config.witness_config import WITNESS_USER
 

@@ -1,7 +1,7 @@
 """Tells the paths on the system's own file systems from those on storage that a resource may mount."""
 
 import re
-from typing import Sequence
+from collections.abc import Sequence
 
 MOUNT_TABLE = "/proc/self/mounts"
 _SYSTEM_MOUNT_POINTS = ("/", "/usr")

@@ -3,7 +3,8 @@
 import errno
 import os
 import time
-from typing import Iterable, Mapping, NamedTuple, Sequence
+from collections.abc import Iterable, Mapping, Sequence
+from typing import NamedTuple
 
 from sundog.system.run import CommandFailed, CommandResult, Run
 

@@ -5,8 +5,9 @@ Every step looks at the host first, so a repeated or interrupted installation do
 
 import hashlib
 import os
+from collections.abc import Sequence
 from pathlib import Path
-from typing import NamedTuple, Optional, Sequence
+from typing import NamedTuple
 
 from sundog.atomic_files import write_atomically
 from sundog.errors import SundogError
@@ -62,7 +63,7 @@ def unit_path(unit: ServiceUnit) -> str:
     return os.path.join(UNIT_DIRECTORY, unit.name)
 
 
-def read_own_file(unit: ServiceUnit) -> Optional[str]:
+def read_own_file(unit: ServiceUnit) -> str | None:
     """Return the text of the unit's file, or None. Raises SundogError if it is masked, or is the operator's file."""
     path = unit_path(unit)
     if os.path.realpath(path) == os.devnull:

@@ -6,7 +6,8 @@ other entries are the output of the methods, and of the processes that they have
 
 import json
 import time
-from typing import Any, Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Any
 
 from sundog.linux.systemctl import COMMAND_TIMEOUT_S, SYSTEMCTL
 from sundog.platforms.service_manager import PROCESS, FailedRun

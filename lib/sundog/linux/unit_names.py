@@ -5,8 +5,6 @@ types, groups and resources contain only characters that systemd accepts, and ne
 most 32 characters each, so a unit's name stays far below systemd's limit of 255.
 """
 
-from typing import Optional
-
 from sundog.units import Unit
 
 RESOURCE_PREFIX = "sundog-resource-"
@@ -21,7 +19,7 @@ def name_of(unit: Unit) -> str:
     return f"{RESOURCE_PREFIX}{unit.type}:{unit.group}.{unit.resource}{SUFFIX}"
 
 
-def unit_of(name: str) -> Optional[Unit]:
+def unit_of(name: str) -> Unit | None:
     """Return the unit that has this name, or None if the name is not that of a group or resource."""
     stem = name.removesuffix(SUFFIX)
     if name.startswith(GROUP_PREFIX):

@@ -9,14 +9,13 @@ The directory is no documented interface, so it is only a hint. The query runs a
 
 import os
 import time
-from typing import Callable, Generic, NamedTuple, Optional, TypeVar
+from collections.abc import Callable
+from typing import NamedTuple
 
 STATE_DIRECTORY = "/run/systemd/units"
 MAX_AGE_S = 30.0
 #: A result is trusted only if the directory was this old when the query began, because file times are coarse.
 SETTLE_S = 0.1
-
-Result = TypeVar("Result")
 
 
 class _Validity(NamedTuple):
@@ -25,15 +24,15 @@ class _Validity(NamedTuple):
     expires_at: float
 
 
-class UnitQueryCache(Generic[Result]):
+class UnitQueryCache[Result]:
     """The last result of one kind of query. It is thread-safe."""
 
     def __init__(self, path: str = STATE_DIRECTORY, clock: Callable[[], float] = time.monotonic) -> None:
         self._path = path
         self._clock = clock
-        self._last: Optional[tuple[_Validity, Result]] = None
+        self._last: tuple[_Validity, Result] | None = None
 
-    def recall(self, arguments: object = None) -> Optional[Result]:
+    def recall(self, arguments: object = None) -> Result | None:
         """Return the last result for these arguments if it is still valid, or else None."""
         last = self._last
         if last is None:

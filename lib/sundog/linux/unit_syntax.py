@@ -4,7 +4,7 @@ systemd splits the line at white space, resolves quotes and C escapes, and expan
 (systemd.syntax(7), systemd.service(5)). A newline would end the setting, and begin another.
 """
 
-from typing import Iterable
+from collections.abc import Iterable
 
 _ESCAPES = {"\\": "\\\\", '"': '\\"', "%": "%%", "$": "$$"}
 

@@ -4,7 +4,8 @@ Each file in this package is one type, and parts/ holds shared code. The class `
 sundog/_interfaces/monitor_type.py, names all that a type may define.
 """
 
-from typing import TYPE_CHECKING, Any, Callable, Mapping, Optional, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from typing import TYPE_CHECKING, Any
 
 from sundog import platforms
 from sundog._interfaces.monitor_type import load_monitor_type
@@ -44,7 +45,7 @@ def ask(
     within_s: float,
     again: bool = False,
     zone: str = "",
-    reserve: Optional[ConnectionPool] = None,
+    reserve: ConnectionPool | None = None,
     overdue: bool = False,
     verified: bool = False,
     variables: Mapping[str, str] = {},

@@ -3,7 +3,7 @@
 Exit status 0 is good, 1 to 125 is bad, and anything else is unknown. `good_statuses` changes that.
 """
 
-from typing import Annotated, NamedTuple, Optional
+from typing import Annotated, NamedTuple
 
 from sundog.config.fields import Boolean
 from sundog.config.monitor_fields import User
@@ -31,17 +31,15 @@ class ExitStatus(int):
 
 class Params(NamedTuple):
     run: Annotated[ScriptCommand, "the command; its first line of output is shown"]
-    user: Annotated[Optional[User], "the user to run it as", "root"] = None
+    user: Annotated[User | None, "the user to run it as", "root"] = None
     good_statuses: Annotated[
-        Optional[tuple[ExitStatus, ...]],
+        tuple[ExitStatus, ...] | None,
         "the exit statuses of a good result; any other status is then bad",
         "`[0]`, but a status from 126 up is unknown",
     ] = None
-    background: Annotated[Optional[Boolean], "the command keeps running, and its exit is a bad result", "`false`"] = (
-        None
-    )
+    background: Annotated[Boolean | None, "the command keeps running, and its exit is a bad result", "`false`"] = None
     environment: Annotated[
-        Optional[ScriptEnvironment], "`clusterpro` adds the CLP_* variables to those of Sundog", "`sundog`"
+        ScriptEnvironment | None, "`clusterpro` adds the CLP_* variables to those of Sundog", "`sundog`"
     ] = None
 
 

@@ -4,7 +4,7 @@ The files are counted in /proc, because pfiles(1) and plimit(1) would stop the p
 """
 
 import os
-from typing import Annotated, NamedTuple, Optional
+from typing import Annotated, NamedTuple
 
 from sundog.config.monitor_fields import Count
 from sundog.messages import msg
@@ -21,9 +21,9 @@ WITHIN_S = 20.0
 
 
 class Params(NamedTuple):
-    name: Annotated[Optional[ProgramName], "only processes of this program", "all"] = None
+    name: Annotated[ProgramName | None, "only processes of this program", "all"] = None
     warn: Annotated[Count, "warn when one process has this many"] = Count("50000")
-    bad: Annotated[Optional[Count], "bad when one process has this many", "never"] = None
+    bad: Annotated[Count | None, "bad when one process has this many", "never"] = None
 
 
 def probe(p: Params, call: CheckContext) -> str:

@@ -1,6 +1,7 @@
 """Monitor type `disk`: times a read from a raw device and a write to a directory."""
 
-from typing import Annotated, Callable, NamedTuple, Optional
+from collections.abc import Callable
+from typing import Annotated, NamedTuple
 
 from sundog.config.fields import AbsPath, Duration, RawPartition
 from sundog.messages import join, msg
@@ -16,8 +17,8 @@ HAS_NO_SERVER = True
 
 
 class Params(NamedTuple):
-    read: Annotated[Optional[RawPartition], "a raw device; 8 KiB are read", "no read"] = None
-    write: Annotated[Optional[AbsPath], "a directory; 8 KiB are written to a file and synced", "no write"] = None
+    read: Annotated[RawPartition | None, "a raw device; 8 KiB are read", "no read"] = None
+    write: Annotated[AbsPath | None, "a directory; 8 KiB are written to a file and synced", "no write"] = None
     slow: Annotated[Duration, "warn when a read or write takes longer"] = Duration("1s")
 
 

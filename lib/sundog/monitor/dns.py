@@ -3,7 +3,8 @@
 Use a name from the server's own zones, because any other name can fail with the internet connection.
 """
 
-from typing import Annotated, Iterator, NamedTuple, Optional
+from collections.abc import Iterator
+from typing import Annotated, NamedTuple
 
 from sundog.config.fields import Address
 from sundog.config.monitor_fields import Port, ServerHost
@@ -29,7 +30,7 @@ class Params(NamedTuple):
     name: Annotated[ServerHost, "the name to look up"]
     host: Annotated[ServerHost, "the server's address"] = ServerHost("127.0.0.1")
     port: Annotated[Port, "the server's port (UDP; TCP for a truncated answer)"] = Port("53")
-    expect: Annotated[Optional[Address], "an address that the name must resolve to", "any answer is enough"] = None
+    expect: Annotated[Address | None, "an address that the name must resolve to", "any answer is enough"] = None
 
 
 def probe(p: Params, call: CheckContext) -> str:

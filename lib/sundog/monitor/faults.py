@@ -1,7 +1,7 @@
 """Monitor type `faults`: reports unrepaired faults that the fault manager, fmd(8), has diagnosed."""
 
 import re
-from typing import Annotated, NamedTuple, Optional
+from typing import Annotated, NamedTuple
 
 from sundog.config.fields import Field, Word
 from sundog.messages import msg
@@ -29,8 +29,8 @@ class Severity(Word):
 
 
 class Params(NamedTuple):
-    bad: Annotated[Optional[Severity], "bad at this severity or higher", "each fault is a warning"] = None
-    ignore: Annotated[Optional[tuple[Field, ...]], "prefixes of message IDs to ignore", "none"] = None
+    bad: Annotated[Severity | None, "bad at this severity or higher", "each fault is a warning"] = None
+    ignore: Annotated[tuple[Field, ...] | None, "prefixes of message IDs to ignore", "none"] = None
 
 
 def probe(p: Params, call: CheckContext) -> str:

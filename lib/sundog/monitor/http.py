@@ -1,7 +1,7 @@
 """Monitor type `http`: checks the status and the text of a web page. Redirects are not followed."""
 
 from contextlib import suppress
-from typing import Annotated, NamedTuple, Optional
+from typing import Annotated, NamedTuple
 
 from sundog.config.fields import Field
 from sundog.config.monitor_fields import CertificatePolicy, HttpStatus, PasswordFile, ServerHost, TextPattern, Url
@@ -18,11 +18,11 @@ MISDIRECTED = (400, 421, 426)
 
 class Params(NamedTuple):
     url: Annotated[Url, "the page; use an IP address, so that the check does not depend on DNS"]
-    name: Annotated[Optional[ServerHost], "the site's name, if one address serves several sites", "as in `url`"] = None
-    status: Annotated[Optional[HttpStatus], "the only good status", "any below 400"] = None
-    expect: Annotated[Optional[TextPattern], "text on the page; `*` matches anything", "the status is enough"] = None
-    user: Annotated[Optional[Field], "the user to log in as (Basic or Digest)", "no login"] = None
-    password_file: Annotated[Optional[PasswordFile], "the password file, on each node", "no password"] = None
+    name: Annotated[ServerHost | None, "the site's name, if one address serves several sites", "as in `url`"] = None
+    status: Annotated[HttpStatus | None, "the only good status", "any below 400"] = None
+    expect: Annotated[TextPattern | None, "text on the page; `*` matches anything", "the status is enough"] = None
+    user: Annotated[Field | None, "the user to log in as (Basic or Digest)", "no login"] = None
+    password_file: Annotated[PasswordFile | None, "the password file, on each node", "no password"] = None
     certificate: Annotated[CertificatePolicy, "the TLS certificate to accept"] = CertificatePolicy("any")
 
 

@@ -1,6 +1,6 @@
 """Monitor type `imap`: checks the server's greeting and a login. No mailbox is opened."""
 
-from typing import Annotated, NamedTuple, Optional
+from typing import Annotated, NamedTuple
 
 from sundog.config.fields import Field
 from sundog.config.monitor_fields import CertificatePolicy, PasswordFile, Port, ServerHost, TlsMode
@@ -33,11 +33,11 @@ IMAP = LineProtocol(
 
 class Params(NamedTuple):
     host: Annotated[ServerHost, "the server's address"] = ServerHost("127.0.0.1")
-    port: Annotated[Optional[Port], "the server's port", "143; 993 with `tls: direct`"] = None
-    tls: Annotated[Optional[TlsMode], "use TLS, from the start or after the greeting", "no TLS"] = None
+    port: Annotated[Port | None, "the server's port", "143; 993 with `tls: direct`"] = None
+    tls: Annotated[TlsMode | None, "use TLS, from the start or after the greeting", "no TLS"] = None
     certificate: Annotated[CertificatePolicy, "the TLS certificate to accept"] = CertificatePolicy("any")
-    user: Annotated[Optional[Field], "the user to log in as", "no login"] = None
-    password_file: Annotated[Optional[PasswordFile], "the password file, on each node", "no password"] = None
+    user: Annotated[Field | None, "the user to log in as", "no login"] = None
+    password_file: Annotated[PasswordFile | None, "the password file, on each node", "no password"] = None
 
 
 def probe(p: Params, call: CheckContext) -> str:

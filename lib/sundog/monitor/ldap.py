@@ -1,6 +1,6 @@
 """Monitor type `ldap`: binds to a directory server and searches for one entry (RFC 4511)."""
 
-from typing import Annotated, NamedTuple, Optional
+from typing import Annotated, NamedTuple
 
 from sundog.config.fields import Field
 from sundog.config.monitor_fields import CertificatePolicy, PasswordFile, Port, ServerHost, TlsMode
@@ -54,12 +54,12 @@ class LdapTlsMode(TlsMode):
 
 class Params(NamedTuple):
     host: Annotated[ServerHost, "the server's address"] = ServerHost("127.0.0.1")
-    port: Annotated[Optional[Port], "the server's port", "389; 636 with `tls: direct`"] = None
-    tls: Annotated[Optional[LdapTlsMode], "use TLS, from the start or through StartTLS", "no TLS"] = None
+    port: Annotated[Port | None, "the server's port", "389; 636 with `tls: direct`"] = None
+    tls: Annotated[LdapTlsMode | None, "use TLS, from the start or through StartTLS", "no TLS"] = None
     certificate: Annotated[CertificatePolicy, "the TLS certificate to accept"] = CertificatePolicy("any")
-    entry: Annotated[Optional[Field], "an entry that must exist", "the root DSE"] = None
-    user: Annotated[Optional[Field], "the DN to bind as", "no login"] = None
-    password_file: Annotated[Optional[PasswordFile], "the password file, on each node", "no password"] = None
+    entry: Annotated[Field | None, "an entry that must exist", "the root DSE"] = None
+    user: Annotated[Field | None, "the DN to bind as", "no login"] = None
+    password_file: Annotated[PasswordFile | None, "the password file, on each node", "no password"] = None
 
 
 def probe(p: Params, call: CheckContext) -> str:

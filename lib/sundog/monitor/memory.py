@@ -1,7 +1,7 @@
 """Monitor type `memory`: checks the use of physical memory. Memory that the ZFS cache can release counts as free."""
 
 import mmap
-from typing import Annotated, NamedTuple, Optional
+from typing import Annotated, NamedTuple
 
 from sundog.linux import host_statistics
 from sundog.messages import msg
@@ -20,7 +20,7 @@ ARC = "zfs:0:arcstats"
 
 class Params(NamedTuple):
     warn: Annotated[Percent, "warn when this much is in use"] = Percent("90%")
-    bad: Annotated[Optional[Percent], "bad when this much is in use", "never"] = None
+    bad: Annotated[Percent | None, "bad when this much is in use", "never"] = None
 
 
 def probe(p: Params, call: CheckContext) -> str:

@@ -2,7 +2,8 @@
 own table.
 """
 
-from typing import Annotated, Any, Iterator, NamedTuple, Optional
+from collections.abc import Iterator
+from typing import Annotated, Any, NamedTuple
 
 from sundog.config.fields import Duration, Field, quoted
 from sundog.config.monitor_fields import CertificatePolicy, DatabaseLevel, PasswordFile, Port, ServerHost
@@ -73,12 +74,12 @@ CAUSES = {
 
 class Params(NamedTuple):
     user: Annotated[Field, "the user to log in as"]
-    password_file: Annotated[Optional[PasswordFile], "the password file, on each node", "no password"] = None
+    password_file: Annotated[PasswordFile | None, "the password file, on each node", "no password"] = None
     host: Annotated[ServerHost, "the server's address"] = ServerHost("127.0.0.1")
     port: Annotated[Port, "the server's port"] = Port("3306")
-    database: Annotated[Optional[Field], "the database; `write` needs one", "none"] = None
+    database: Annotated[Field | None, "the database; `write` needs one", "none"] = None
     level: LevelKey = DatabaseLevel("read")
-    certificate: Annotated[Optional[CertificatePolicy], "the TLS certificate to accept", "any, if it offers TLS"] = None
+    certificate: Annotated[CertificatePolicy | None, "the TLS certificate to accept", "any, if it offers TLS"] = None
     table: TableKey = None
     connection: ConnectionKey = ConnectionPolicy("keep")
     lag: LagKey = Duration("1m")

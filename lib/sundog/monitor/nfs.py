@@ -4,8 +4,9 @@ The monitor implements its own NFS client, because a mount of the host's own sha
 cannot.
 """
 
+from collections.abc import Callable
 from contextlib import suppress
-from typing import Annotated, Callable, NamedTuple, Optional
+from typing import Annotated, NamedTuple
 
 from sundog.config.fields import AbsPath, Field, Word
 from sundog.config.monitor_fields import FileLevel, Port, ServerHost
@@ -106,11 +107,11 @@ class Params(NamedTuple):
     version: Annotated[NfsVersion, "the NFS version; `3` also checks rpcbind, mountd, lockd and statd"] = NfsVersion(
         "4"
     )
-    share: Annotated[Optional[AbsPath], "a shared directory to list", "only null calls"] = None
+    share: Annotated[AbsPath | None, "a shared directory to list", "only null calls"] = None
     level: Annotated[FileLevel, "`write`: create and remove `.sundog-monitor` in the share"] = FileLevel("read")
     uid: Annotated[Uid, "the user ID for file operations"] = Uid("0")
     lock_manager: Annotated[
-        Optional[LockManager], "version 3 without lockd or statd: `required` is bad, `unused` good", "a warning"
+        LockManager | None, "version 3 without lockd or statd: `required` is bad, `unused` good", "a warning"
     ] = None
 
 

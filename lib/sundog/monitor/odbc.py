@@ -1,8 +1,9 @@
 """Monitor type `odbc`: logs in through an ODBC driver (Db2, Sybase), reads, and optionally writes one row."""
 
 import re
+from collections.abc import Iterator
 from contextlib import suppress
-from typing import Annotated, Any, Iterator, NamedTuple, Optional
+from typing import Annotated, Any, NamedTuple
 
 from sundog.config.fields import Duration, Field
 from sundog.config.monitor_fields import DatabaseLevel, PasswordFile, Port, ServerHost
@@ -84,17 +85,17 @@ class DriverVariable(Field):
 
 class Params(NamedTuple):
     source: Annotated[OdbcSource, "a name in odbc.ini, or a connection string"]
-    user: Annotated[Optional[Field], "the user to log in as", "as in the source"] = None
-    password_file: Annotated[Optional[PasswordFile], "the password file, on each node", "no password"] = None
+    user: Annotated[Field | None, "the user to log in as", "as in the source"] = None
+    password_file: Annotated[PasswordFile | None, "the password file, on each node", "no password"] = None
     host: Annotated[ServerHost, "replaces `@HOST@` in the source"] = ServerHost("127.0.0.1")
-    port: Annotated[Optional[Port], "replaces `@PORT@`; `zone` needs both in the source", "none"] = None
+    port: Annotated[Port | None, "replaces `@PORT@`; `zone` needs both in the source", "none"] = None
     environment: Annotated[tuple[DriverVariable, ...], "variables for the driver", "none"] = ()
     level: LevelKey = DatabaseLevel("read")
     table: TableKey = None
     connection: ConnectionKey = ConnectionPolicy("keep")
-    lag_query: Annotated[
-        Optional[Field], "a query for the replica's lag in seconds; NULL means not connected", "none"
-    ] = None
+    lag_query: Annotated[Field | None, "a query for the replica's lag in seconds; NULL means not connected", "none"] = (
+        None
+    )
     lag: LagKey = Duration("1m")
 
 

@@ -1,7 +1,8 @@
 """Monitor type `oracle`: logs in through the listener, reads, and optionally writes one row of the monitor's table."""
 
 import re
-from typing import Annotated, Any, Iterator, NamedTuple, Optional
+from collections.abc import Iterator
+from typing import Annotated, Any, NamedTuple
 
 from sundog.config.fields import Duration, Field, Word, quoted, strangers
 from sundog.config.monitor_fields import DatabaseLevel, PasswordFile, Port, ServerHost
@@ -73,7 +74,7 @@ class Params(NamedTuple):
     host: Annotated[ServerHost, "the server's address"] = ServerHost("127.0.0.1")
     port: Annotated[Port, "the listener's port"] = Port("1521")
     role: Annotated[
-        Optional[OracleRole], "an administrative privilege; required for a mounted standby", "an ordinary login"
+        OracleRole | None, "an administrative privilege; required for a mounted standby", "an ordinary login"
     ] = None
     level: LevelKey = DatabaseLevel("read")
     table: TableKey = None

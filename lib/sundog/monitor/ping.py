@@ -1,7 +1,8 @@
 """Monitor type `ping`: pings all targets in parallel, and checks that enough of them answer."""
 
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from typing import Annotated, Callable, NamedTuple
+from typing import Annotated, NamedTuple
 
 from sundog.config.fields import Address
 from sundog.config.monitor_fields import Count

@@ -2,7 +2,7 @@
 
 import re
 import time
-from typing import Annotated, NamedTuple, Optional
+from typing import Annotated, NamedTuple
 
 from sundog._warning_codes import POOL_FILLING
 from sundog.config.fields import Duration
@@ -45,7 +45,7 @@ _ERROR_COUNTS = (
 class Params(NamedTuple):
     pool: Annotated[ImportedPoolName, "the pool"]
     warn: Annotated[Percent, "warn when it is this full"] = Percent("80%")
-    bad: Annotated[Optional[Percent], "bad when it is this full", "never"] = None
+    bad: Annotated[Percent | None, "bad when it is this full", "never"] = None
     forecast: Annotated[Duration, "warn when it will be full within this time"] = Duration("7d")
 
 

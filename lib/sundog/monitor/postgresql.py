@@ -1,7 +1,8 @@
 """Monitor type `postgresql`: logs in, reads, and optionally writes one row of the monitor's own table."""
 
 import re
-from typing import Annotated, Any, Iterable, Iterator, NamedTuple, Optional
+from collections.abc import Iterable, Iterator
+from typing import Annotated, Any, NamedTuple
 
 from sundog.config.fields import Boolean, Duration, Field, quoted
 from sundog.config.monitor_fields import CertificatePolicy, DatabaseLevel, PasswordFile, Port, ServerHost
@@ -76,19 +77,19 @@ SYNCHRONOUS = """select current_setting('synchronous_standby_names'),
 
 class Params(NamedTuple):
     user: Annotated[Field, "the user to log in as"]
-    password_file: Annotated[Optional[PasswordFile], "the password file, on each node", "no password"] = None
+    password_file: Annotated[PasswordFile | None, "the password file, on each node", "no password"] = None
     host: Annotated[ServerHost, "the server's address"] = ServerHost("127.0.0.1")
     port: Annotated[Port, "the server's port"] = Port("5432")
-    database: Annotated[Optional[Field], "the database", "the user's name"] = None
+    database: Annotated[Field | None, "the database", "the user's name"] = None
     level: LevelKey = DatabaseLevel("read")
-    certificate: Annotated[Optional[CertificatePolicy], "use TLS, with this certificate check", "no TLS"] = None
+    certificate: Annotated[CertificatePolicy | None, "use TLS, with this certificate check", "no TLS"] = None
     table: TableKey = None
     connection: ConnectionKey = ConnectionPolicy("keep")
     lag: LagKey = Duration("1m")
     replicas: ReplicasKey = None
     socket: SocketKey = None
     starting_is_bad: Annotated[
-        Optional[Boolean], "a server that is starting up or shutting down is a bad result", "`false`"
+        Boolean | None, "a server that is starting up or shutting down is a bad result", "`false`"
     ] = None
 
 

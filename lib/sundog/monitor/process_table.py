@@ -1,6 +1,6 @@
 """Monitor type `process-table`: compares the number of processes with the host's limit or a zone's max-processes."""
 
-from typing import Annotated, NamedTuple, Optional
+from typing import Annotated, NamedTuple
 
 from sundog.linux import host_statistics
 from sundog.messages import msg
@@ -17,7 +17,7 @@ IS_GAUGE = True
 
 class Params(NamedTuple):
     warn: Annotated[Percent, "warn when it is this full"] = Percent("80%")
-    bad: Annotated[Optional[Percent], "bad when it is this full", "never"] = None
+    bad: Annotated[Percent | None, "bad when it is this full", "never"] = None
 
 
 def probe(p: Params, call: CheckContext) -> str:

@@ -2,7 +2,8 @@
 
 import os
 import re
-from typing import Annotated, Callable, NamedTuple, Optional
+from collections.abc import Callable
+from typing import Annotated, NamedTuple
 
 from sundog.config.fields import Duration
 from sundog.linux import host_statistics
@@ -40,7 +41,7 @@ DISK = re.compile(r"^\t +(?:/dev/r?dsk/)?(c\d+(?:t[0-9A-Fa-f]+)?d\d+)([sp]\d+)?\
 
 
 class Params(NamedTuple):
-    pool: Annotated[Optional[ImportedPoolName], "the pool whose disks are read", "the one that holds `/`"] = None
+    pool: Annotated[ImportedPoolName | None, "the pool whose disks are read", "the one that holds `/`"] = None
     slow: Annotated[Duration, "warn when a read or write takes longer"] = Duration("1s")
     warn: Annotated[Percent, "warn when `/var` is this full"] = Percent("90%")
 

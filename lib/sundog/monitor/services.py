@@ -4,7 +4,7 @@ On Linux it checks that no systemd unit has failed. Sundog's own services are ig
 """
 
 import re
-from typing import Annotated, NamedTuple, Optional
+from typing import Annotated, NamedTuple
 
 from sundog.config.fields import Field
 from sundog.messages import msg
@@ -25,7 +25,7 @@ IN_TRANSITION = re.compile(r"Reason: (Start method is running|Transitioning to s
 
 
 class Params(NamedTuple):
-    ignore: Annotated[Optional[tuple[Field, ...]], "names of services to ignore", "none"] = None
+    ignore: Annotated[tuple[Field, ...] | None, "names of services to ignore", "none"] = None
 
 
 def probe(p: Params, call: CheckContext) -> str:

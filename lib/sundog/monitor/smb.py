@@ -1,7 +1,8 @@
 """Monitor type `smb`: negotiates the protocol, logs in, and reads or writes a share."""
 
 import os
-from typing import Annotated, Any, NamedTuple, Optional, Sequence
+from collections.abc import Sequence
+from typing import Annotated, Any, NamedTuple
 
 from sundog import _facets
 from sundog._missing_facet import MissingFacet
@@ -32,11 +33,11 @@ class ClosedOnSmb2Request(CheckFailed):
 class Params(NamedTuple):
     host: Annotated[ServerHost, "the server's address"] = ServerHost("127.0.0.1")
     port: Annotated[Port, "the server's port"] = Port("445")
-    user: Annotated[
-        Optional[Field], "the user to log in as; also `DOMAIN\\user`", "only the protocol is negotiated"
-    ] = None
-    password_file: Annotated[Optional[PasswordFile], "the password file, on each node", "no password"] = None
-    share: Annotated[Optional[Field], "a share to open; needs `user`", "the login is enough"] = None
+    user: Annotated[Field | None, "the user to log in as; also `DOMAIN\\user`", "only the protocol is negotiated"] = (
+        None
+    )
+    password_file: Annotated[PasswordFile | None, "the password file, on each node", "no password"] = None
+    share: Annotated[Field | None, "a share to open; needs `user`", "the login is enough"] = None
     level: Annotated[FileLevel, "`write`: write and delete `sundog-monitor.tmp` in the share"] = FileLevel("read")
 
 

@@ -2,7 +2,7 @@
 
 import re
 from contextlib import suppress
-from typing import Annotated, NamedTuple, Optional
+from typing import Annotated, NamedTuple
 
 from sundog.config.monitor_fields import CertificatePolicy, Port, ServerHost, TlsMode
 from sundog.messages import msg
@@ -32,8 +32,8 @@ _NO_SPACE = re.compile(rb"452|\d+ [45]\.3\.1\b")
 
 class Params(NamedTuple):
     host: Annotated[ServerHost, "the server's address"] = ServerHost("127.0.0.1")
-    port: Annotated[Optional[Port], "the server's port", "25; 465 with `tls: direct`"] = None
-    tls: Annotated[Optional[TlsMode], "use TLS, from the start or after the greeting", "no TLS"] = None
+    port: Annotated[Port | None, "the server's port", "25; 465 with `tls: direct`"] = None
+    tls: Annotated[TlsMode | None, "use TLS, from the start or after the greeting", "no TLS"] = None
     certificate: Annotated[CertificatePolicy, "the TLS certificate to accept"] = CertificatePolicy("any")
 
 

@@ -5,7 +5,7 @@ vm.overcommit_memory=2, so there the swap space in use counts otherwise.
 """
 
 import re
-from typing import Annotated, NamedTuple, Optional
+from typing import Annotated, NamedTuple
 
 from sundog.linux import host_statistics
 from sundog.messages import msg
@@ -30,7 +30,7 @@ SWAP = "/usr/sbin/swap"
 
 class Params(NamedTuple):
     warn: Annotated[Percent, "warn when this much is reserved"] = Percent("90%")
-    bad: Annotated[Optional[Percent], "bad when this much is reserved", "never"] = None
+    bad: Annotated[Percent | None, "bad when this much is reserved", "never"] = None
 
 
 def probe(p: Params, call: CheckContext) -> str:

@@ -3,7 +3,7 @@
 Without `expect`, a hung server goes unnoticed, because the kernel accepts connections on its behalf.
 """
 
-from typing import Annotated, NamedTuple, Optional
+from typing import Annotated, NamedTuple
 
 from sundog.config.fields import Field
 from sundog.config.monitor_fields import CertificatePolicy, Port, ServerHost, TextPattern
@@ -30,11 +30,11 @@ _REDIS_REFUSALS: dict[bytes, UnavailableCode] = {
 class Params(NamedTuple):
     port: Annotated[Port, "the server's port"]
     host: Annotated[ServerHost, "the server's address"] = ServerHost("127.0.0.1")
-    say: Annotated[Optional[Field], "a line to send first", "nothing"] = None
+    say: Annotated[Field | None, "a line to send first", "nothing"] = None
     expect: Annotated[
-        Optional[TextPattern], "text that the reply must contain; `*` matches anything", "a connection is enough"
+        TextPattern | None, "text that the reply must contain; `*` matches anything", "a connection is enough"
     ] = None
-    certificate: Annotated[Optional[CertificatePolicy], "use TLS, with this certificate check", "no TLS"] = None
+    certificate: Annotated[CertificatePolicy | None, "use TLS, with this certificate check", "no TLS"] = None
 
 
 def probe(p: Params, call: CheckContext) -> str:
@@ -62,5 +62,5 @@ def probe(p: Params, call: CheckContext) -> str:
     return summary
 
 
-def _classify_refusal(reply: bytes) -> Optional[UnavailableCode]:
+def _classify_refusal(reply: bytes) -> UnavailableCode | None:
     return next((code for start, code in _REDIS_REFUSALS.items() if reply.startswith(start)), None)

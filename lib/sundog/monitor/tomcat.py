@@ -1,6 +1,6 @@
 """Monitor type `tomcat`: checks the state of applications in the list of Tomcat's manager."""
 
-from typing import Annotated, NamedTuple, Optional
+from typing import Annotated, NamedTuple
 
 from sundog.config.fields import Field
 from sundog.config.monitor_fields import CertificatePolicy, PasswordFile, Url
@@ -17,9 +17,9 @@ REMEDY = msg("deploy the manager application, and give the user the role manager
 
 class Params(NamedTuple):
     url: Annotated[Url, "the server"] = Url("http://127.0.0.1:8080")
-    user: Annotated[Optional[Field], "a user with the role `manager-script`", "no login"] = None
-    password_file: Annotated[Optional[PasswordFile], "the password file, on each node", "no password"] = None
-    application: Annotated[Optional[Field], "a context path that must be running", "a stopped one is a warning"] = None
+    user: Annotated[Field | None, "a user with the role `manager-script`", "no login"] = None
+    password_file: Annotated[PasswordFile | None, "the password file, on each node", "no password"] = None
+    application: Annotated[Field | None, "a context path that must be running", "a stopped one is a warning"] = None
     certificate: Annotated[CertificatePolicy, "the TLS certificate to accept"] = CertificatePolicy("any")
 
 

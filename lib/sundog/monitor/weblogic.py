@@ -1,6 +1,6 @@
 """Monitor type `weblogic`: reads a server's state and health from its REST interface (12.2.1 and later)."""
 
-from typing import Annotated, NamedTuple, Optional
+from typing import Annotated, NamedTuple
 
 from sundog.config.fields import Field
 from sundog.config.monitor_fields import CertificatePolicy, PasswordFile, Url
@@ -17,8 +17,8 @@ REMEDY = msg("enable RESTful Management Services, and put the user in the group 
 
 class Params(NamedTuple):
     url: Annotated[Url, "the server"] = Url("http://127.0.0.1:7001")
-    user: Annotated[Optional[Field], "a user in the group Monitors", "no login"] = None
-    password_file: Annotated[Optional[PasswordFile], "the password file, on each node", "no password"] = None
+    user: Annotated[Field | None, "a user in the group Monitors", "no login"] = None
+    password_file: Annotated[PasswordFile | None, "the password file, on each node", "no password"] = None
     certificate: Annotated[CertificatePolicy, "the TLS certificate to accept"] = CertificatePolicy("any")
 
 

@@ -1,6 +1,6 @@
 """Monitor type `websphere`: checks Liberty's health page, or the snoop servlet of a traditional server."""
 
-from typing import Annotated, NamedTuple, Optional
+from typing import Annotated, NamedTuple
 
 from sundog.config.fields import Field, Word
 from sundog.config.monitor_fields import CertificatePolicy, PasswordFile, Url
@@ -21,8 +21,8 @@ class WebSphereEdition(Word):
 
 class Params(NamedTuple):
     url: Annotated[Url, "the server"] = Url("http://127.0.0.1:9080")
-    user: Annotated[Optional[Field], "the user to log in as", "no login"] = None
-    password_file: Annotated[Optional[PasswordFile], "the password file, on each node", "no password"] = None
+    user: Annotated[Field | None, "the user to log in as", "no login"] = None
+    password_file: Annotated[PasswordFile | None, "the password file, on each node", "no password"] = None
     edition: Annotated[WebSphereEdition, "`liberty`: /health; `traditional`: /snoop"] = WebSphereEdition("liberty")
     certificate: Annotated[CertificatePolicy, "the TLS certificate to accept"] = CertificatePolicy("any")
 

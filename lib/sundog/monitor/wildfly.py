@@ -1,6 +1,6 @@
 """Monitor type `wildfly`: checks a server and a deployment through the management interface of WildFly or JBoss EAP."""
 
-from typing import Annotated, NamedTuple, Optional
+from typing import Annotated, NamedTuple
 
 from sundog.config.fields import Field
 from sundog.config.monitor_fields import CertificatePolicy, PasswordFile, Url
@@ -20,9 +20,9 @@ ABSENT = (b"WFLYCTL0216", b"JBAS014807")
 
 class Params(NamedTuple):
     url: Annotated[Url, "the management interface"] = Url("http://127.0.0.1:9990")
-    user: Annotated[Optional[Field], "a management user", "no login"] = None
-    password_file: Annotated[Optional[PasswordFile], "the password file, on each node", "no password"] = None
-    application: Annotated[Optional[Field], "a deployment that must be running", "the server is enough"] = None
+    user: Annotated[Field | None, "a management user", "no login"] = None
+    password_file: Annotated[PasswordFile | None, "the password file, on each node", "no password"] = None
+    application: Annotated[Field | None, "a deployment that must be running", "the server is enough"] = None
     certificate: Annotated[CertificatePolicy, "the TLS certificate to accept"] = CertificatePolicy("any")
 
 

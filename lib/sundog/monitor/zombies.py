@@ -1,7 +1,7 @@
 """Monitor type `zombies`: counts zombie processes, and names the parent that has the most."""
 
 from collections import Counter
-from typing import Annotated, NamedTuple, Optional
+from typing import Annotated, NamedTuple
 
 from sundog.config.monitor_fields import Count
 from sundog.linux import host_statistics
@@ -21,7 +21,7 @@ PS = "/usr/bin/ps"
 
 class Params(NamedTuple):
     warn: Annotated[Count, "warn at this many or more"] = Count("100")
-    bad: Annotated[Optional[Count], "bad at this many or more", "never"] = None
+    bad: Annotated[Count | None, "bad at this many or more", "never"] = None
 
 
 def probe(p: Params, call: CheckContext) -> str:

@@ -1,7 +1,8 @@
 """The state of one health check, and the reports about it that the coordinator gets. Times are monotonic seconds."""
 
 from binascii import crc32
-from typing import Any, Mapping, Optional
+from collections.abc import Mapping
+from typing import Any
 
 from sundog.core.messages.check_result import CheckResult, to_request
 from sundog.messages import join, msg
@@ -41,9 +42,9 @@ class ScheduledCheck:
         self.availability = Availability()
         self.slowest = SlowestCheck(since)
         self.longest_pass_s = 0.0  # `slowest` covers only monitors
-        self.identity: Optional[Mapping[str, str]] = None
+        self.identity: Mapping[str, str] | None = None
         self.identity_valid_until = float("-inf")
-        self.took_s: Optional[float] = None  # duration of the last check
+        self.took_s: float | None = None  # duration of the last check
         self.has_been_good = False  # has had a good result since it was started
         self.is_new_monitor = False  # added during this run, so it may itself be wrong until its first good result
         self.follows_start = False  # `since` is a start of the resource, and not of monitord
@@ -54,7 +55,7 @@ class ScheduledCheck:
         self.renewals = 0  # preceding restarts that no good result followed
         self.timeouts = 0  # consecutive secondary checks that timed out
         self.unknown_warning = ""  # the warning about a lasting unknown result
-        self.reported: Optional[CheckResult] = None  # the result that the coordinator has
+        self.reported: CheckResult | None = None  # the result that the coordinator has
         self.wake_at = 0.0
         self.early_at = float("inf")  # time of an extra check, whose result counts only if it is good
         self.urgent_at = since  # command results from before this time are stale
@@ -86,8 +87,8 @@ class ScheduledCheck:
         return now + gap_s + (self.spec.every_s if gap_s < 0.01 * self.spec.every_s else 0.0)
 
     def take_evidence(
-        self, epoch: int, order: CheckOrder, now: float, probe_result: ProbeResult, served_at: Optional[float]
-    ) -> Optional[dict[str, Any]]:
+        self, epoch: int, order: CheckOrder, now: float, probe_result: ProbeResult, served_at: float | None
+    ) -> dict[str, Any] | None:
         """Return a request for each result of a group's check that shows an outage, and for the next other result."""
         is_unverified = self.is_new_monitor and not self.has_been_good
         if not self.group or is_unverified or probe_result.starved or self.good_at > order.at:
@@ -113,7 +114,7 @@ class ScheduledCheck:
             "message": clean_text(describe_finding(probe_result)) if is_bad else "",
         }
 
-    def take_report(self, epoch: int, now: float, excuse: str) -> Optional[dict[str, Any]]:
+    def take_report(self, epoch: int, now: float, excuse: str) -> dict[str, Any] | None:
         """Return the request that reports the check's state, or None if the coordinator needs no new one.
 
         `excuse` names a dependency that may explain a failure. The state is then reported as unknown.

@@ -1,7 +1,7 @@
 """Explains a bad result by the services of its zone, before a restart erases that evidence."""
 
 import re
-from typing import Sequence
+from collections.abc import Sequence
 
 from sundog._interfaces.resource_type import load_type_or_defaults
 from sundog.errors import SundogError

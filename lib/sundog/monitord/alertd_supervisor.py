@@ -4,7 +4,7 @@ import contextlib
 import os
 import signal
 import sys
-from typing import Callable, Optional, Sequence
+from collections.abc import Callable, Sequence
 
 from sundog import version
 from sundog.system import process
@@ -29,17 +29,17 @@ class AlertdSupervisor:
         self,
         config: str = CONFIG,
         argv: Sequence[str] = ALERTD_COMMAND,
-        start: Callable[[Sequence[str], Optional[int], int, int], int] = spawn,
+        start: Callable[[Sequence[str], int | None, int, int], int] = spawn,
     ) -> None:
         self._config = config
         self._argv = argv
         self._start = start
-        self._pid: Optional[int] = None
+        self._pid: int | None = None
         self._keepalive_fd = -1  # the pipe from the process's standard output
         self._age = self._silence = self._pause = 0.0
         self._next_pause: float = FIRST_RESTART_DELAY
         # identifies the configuration file; None: start with any file
-        self._started_with: Optional[tuple[int, int]] = None
+        self._started_with: tuple[int, int] | None = None
 
     def tick(self, interval_s: float = 1.0) -> None:
         """Start or check alertd. Called every `interval_s`, and never blocks."""

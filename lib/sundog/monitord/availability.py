@@ -6,7 +6,7 @@ long are such a finding too: more tries delay the recovery, and must not hide th
 count among its tries, so that a change of the symptom does not delay the report.
 """
 
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog.monitord.health_state import BAD, GOOD, ProbeResult
 from sundog.unavailability import Unavailability
@@ -18,7 +18,7 @@ class Availability(NamedTuple):
     """The evidence of one check about its clients."""
 
     available_at: float = float("-inf")  # time of the last result that showed no outage
-    confirmed: Optional[Unavailability] = None
+    confirmed: Unavailability | None = None
     tries_used: int = 0
     first_try_at: float = float("inf")
     next_try_at: float = float("-inf")  # an earlier result belongs to the previous try

@@ -1,6 +1,7 @@
 """The definition of a health check, and the order to run it once. Times and durations are monotonic seconds."""
 
-from typing import Any, Mapping, NamedTuple, Optional, Sequence
+from collections.abc import Mapping, Sequence
+from typing import Any, NamedTuple
 
 from sundog._interfaces.resource_type import ResourceType, load_type, load_type_or_defaults
 from sundog.errors import SundogError
@@ -20,7 +21,7 @@ class CheckSpec(NamedTuple):
     within_s: float
     needs: tuple[str, ...]
     tries: int = 2
-    start_wait_s: Optional[float] = None
+    start_wait_s: float | None = None
     zone: str = ""
     unit: str = ""  # the host's name of the resource's unit; a coordinator of 0.1 sends none
     question: str = ""  # the monitor's key (monitord/check_fingerprints.py); an earlier coordinator sends none
@@ -29,9 +30,9 @@ class CheckSpec(NamedTuple):
     resource_zone: str = ""
     resource_instance: str = ""
     surroundings: Mapping[str, Any] = {}  # see resource/parts/group_surroundings.py
-    retry_rules: Optional[RetryRules] = None
+    retry_rules: RetryRules | None = None
     #: For a monitor that uses a host name: those processes are the server's only if it leads into these networks.
-    resource_networks: Optional[tuple[str, ...]] = None
+    resource_networks: tuple[str, ...] | None = None
     service_zone: str = ""  # the zone whose failed service would explain a monitor's bad result
     is_suspended: bool = False  # only for a type whose `maintain_resource` would undo an operator's work
 

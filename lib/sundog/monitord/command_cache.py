@@ -6,7 +6,7 @@ the command that it has requested.
 
 import threading
 import time
-from typing import Callable, Optional, Sequence
+from collections.abc import Callable, Sequence
 
 from sundog.errors import SundogError
 from sundog.messages import msg
@@ -15,7 +15,7 @@ from sundog.system.run import CommandResult, Run, describe_command, run
 _RETENTION_S = 120.0
 _PRUNE_ABOVE = 64
 
-Key = tuple[tuple[str, ...], Optional[str], float]
+Key = tuple[tuple[str, ...], str | None, float]
 
 
 class CachedCommand:
@@ -24,8 +24,8 @@ class CachedCommand:
     def __init__(self, began_at: float) -> None:
         self.began_at = began_at
         self.finished = threading.Event()
-        self.result: Optional[CommandResult] = None
-        self.error: Optional[SundogError] = None
+        self.result: CommandResult | None = None
+        self.error: SundogError | None = None
 
 
 class CommandCache:
@@ -38,7 +38,7 @@ class CommandCache:
         self._last: dict[Key, CachedCommand] = {}
 
     def get_or_run(
-        self, argv: Sequence[str], after: float, timeout_s: float, input: Optional[str]
+        self, argv: Sequence[str], after: float, timeout_s: float, input: str | None
     ) -> tuple[CommandResult, float]:
         """Return the command's result and its start time, which is later than `after`. Raises the errors of `run`."""
         key = (tuple(argv), input, timeout_s)
@@ -56,7 +56,7 @@ class CommandCache:
             raise entry.error or SundogError(msg("'{command}' could not be run", command=describe_command(argv)))
         return entry.result, entry.began_at
 
-    def _execute(self, entry: CachedCommand, argv: Sequence[str], timeout_s: float, input: Optional[str]) -> None:
+    def _execute(self, entry: CachedCommand, argv: Sequence[str], timeout_s: float, input: str | None) -> None:
         try:
             entry.result = self._run(argv, timeout_s=timeout_s, input=input)
         except SundogError as error:

@@ -5,7 +5,8 @@ Each connection has its own thread, so that a stalled coordinator delays no chec
 """
 
 import queue
-from typing import Any, Callable, Optional
+from collections.abc import Callable
+from typing import Any
 
 from sundog import runtime
 from sundog.control.connection import Connection, ConnectionClosed
@@ -61,9 +62,9 @@ class ResultSender:
 
     def __init__(self, path: str) -> None:
         self._path = path
-        self._waiting: "queue.SimpleQueue[tuple[int, dict[str, Any]]]" = runtime.current().create_queue()
+        self._waiting: queue.SimpleQueue[tuple[int, dict[str, Any]]] = runtime.current().create_queue()
         self._generation = 0  # counts coordinators; identifies the one for which new requests are meant
-        self._connection: Optional[Connection] = None
+        self._connection: Connection | None = None
         runtime.current().start_thread(self._work, "teller")
 
     def send(self, requests: list[dict[str, Any]]) -> None:

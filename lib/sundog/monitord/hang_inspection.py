@@ -7,7 +7,8 @@ inconclusive, and changes nothing.
 """
 
 import time
-from typing import Callable, Mapping, NamedTuple, Optional
+from collections.abc import Callable, Mapping
+from typing import NamedTuple
 
 from sundog.messages import msg
 from sundog.monitord.health_state import BAD, UNKNOWN, ProbeResult
@@ -54,7 +55,7 @@ def stopped_duration_s(every_s: float) -> float:
 
 
 def inspect_resource(
-    take_sample: Callable[[float], Optional[StoppedSample]],
+    take_sample: Callable[[float], StoppedSample | None],
     duration_s: float,
     is_examined: Callable[[], bool] = lambda: False,
     sleep: Callable[[float], None] = time.sleep,

@@ -7,7 +7,7 @@ A result obtained while monitord itself was starved of CPU never counts against 
 processes that stay stopped.
 """
 
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog.core.messages import check_result
 from sundog.kinds import RESTART
@@ -55,7 +55,7 @@ class ProbeResult(NamedTuple):
     may_hang: bool = False
     is_load_independent: bool = False
     timed_out: bool = False
-    unavailable: Optional[Unavailability] = None
+    unavailable: Unavailability | None = None
     failed_services: tuple[str, ...] = ()  # the FMRIs of the services that explain a bad result
     warning_code: str = ""  # the `code` of a state with a warning
 

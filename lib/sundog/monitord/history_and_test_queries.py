@@ -4,7 +4,8 @@ Weeks of results take seconds to read, and the coordinator must keep sending hea
 functions by name, with keyword arguments, so their names and parameters must not change.
 """
 
-from typing import Any, Mapping
+from collections.abc import Mapping
+from typing import Any
 
 from sundog import runtime
 from sundog._interfaces.monitor_type import load_monitor_type

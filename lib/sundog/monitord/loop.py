@@ -6,7 +6,8 @@ One thread schedules the checks and evaluates their results. Each check and each
 import os
 import queue
 import threading
-from typing import Any, Callable
+from collections.abc import Callable
+from typing import Any
 
 from sundog import _incident_imports, platforms, runtime, version
 from sundog.control.client import CONTROL
@@ -75,7 +76,7 @@ class CheckLoop:
         self._supervisor_pid = os.getppid()
         self._route = route
         self._control = control
-        self._events: "queue.SimpleQueue[Callable[[float], None]]" = runtime.current().create_queue()
+        self._events: queue.SimpleQueue[Callable[[float], None]] = runtime.current().create_queue()
         self._cache = CommandCache()
         self._scheduler = CheckScheduler()
         self._starvation = StarvationDetector()

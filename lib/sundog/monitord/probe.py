@@ -6,8 +6,9 @@ A check blocks as long as the type does, so it has its own thread.
 import contextlib
 import threading
 import time
+from collections.abc import Callable, Mapping, Sequence
 from functools import partial
-from typing import Any, Callable, Mapping, NamedTuple, Optional, Sequence
+from typing import Any, NamedTuple
 
 from sundog import fmris, platforms
 from sundog._interfaces.monitor_type import load_monitor_type
@@ -46,8 +47,8 @@ class ProbeOutcome(NamedTuple):
 
     result: ProbeResult
     newest: float
-    identity: Optional[Mapping[str, str]]
-    keep: Optional[Callable[[Host], object]] = None
+    identity: Mapping[str, str] | None
+    keep: Callable[[Host], object] | None = None
 
 
 class KeepRunner:
@@ -92,7 +93,7 @@ class CheckHost(Host):
         self.newest = max(self.newest, time.monotonic())
         return Host()
 
-    def _run_cached(self, argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> CommandResult:
+    def _run_cached(self, argv: Sequence[str], *, timeout_s: float, input: str | None = None) -> CommandResult:
         done, began_at = self._cache.get_or_run(argv, self._after, min(timeout_s, self.check_timeout_s), input)
         self.newest = max(self.newest, began_at)
         self.timed_out = self.timed_out or done.timed_out
@@ -103,7 +104,7 @@ class CheckHost(Host):
         return super().run_as(user, argv, timeout_s=self.check_timeout_s)
 
 
-def run_check(answers: CommandCache, order: CheckOrder, reserve: Optional[ConnectionPool] = None) -> ProbeOutcome:
+def run_check(answers: CommandCache, order: CheckOrder, reserve: ConnectionPool | None = None) -> ProbeOutcome:
     """Run a check and return its outcome. An error in the check itself makes the result unknown."""
     outcome = _run_check(answers, order, reserve)
     key = order.group, order.resource
@@ -133,13 +134,13 @@ def _find_examined(answers: CommandCache, order: CheckOrder) -> int:
     return min(examined.intersection(stopped.pids if stopped else ()), default=0)
 
 
-def _run_check(answers: CommandCache, order: CheckOrder, reserve: Optional[ConnectionPool]) -> ProbeOutcome:
+def _run_check(answers: CommandCache, order: CheckOrder, reserve: ConnectionPool | None) -> ProbeOutcome:
     if order.kind == INSPECT:
         return ProbeOutcome(name_failed_service(answers, order, _inspect(answers, order)), order.at, None)
     if order.spec.is_monitor:
         return ProbeOutcome(name_failed_service(answers, order, _run_monitor(order, reserve)), order.at, None)
     host = CheckHost(answers, order)
-    resource_identity: Optional[Mapping[str, str]] = None
+    resource_identity: Mapping[str, str] | None = None
     try:
         kind = load_type(order.spec.type)
         params = _build_params(kind, order.spec)
@@ -207,7 +208,7 @@ def _build_params(kind: PluginType, spec: CheckSpec) -> Any:
     return build_params(kind.Params, parse_args([f"{name}={text}" for name, text in spec.params.items()]))
 
 
-def _run_monitor(order: CheckOrder, reserve: Optional[ConnectionPool]) -> ProbeResult:
+def _run_monitor(order: CheckOrder, reserve: ConnectionPool | None) -> ProbeResult:
     """Run a monitor's check, and return its result."""
     spec = order.spec
     resolved: list[Sequence[str]] = [()]
@@ -283,7 +284,7 @@ def _confirm_stopped(answers: CommandCache, order: CheckOrder, result: ProbeResu
     return result._replace(state=UNKNOWN, may_hang=False)
 
 
-def _sample_stopped(answers: CommandCache, order: CheckOrder, after: float) -> Optional[hang_inspection.StoppedSample]:
+def _sample_stopped(answers: CommandCache, order: CheckOrder, after: float) -> hang_inspection.StoppedSample | None:
     """Observe the resource's processes. Samples that are taken at the same time share the results of their commands."""
     host = CheckHost(answers, order._replace(after=after))
     kind = load_type(order.spec.type)
@@ -303,7 +304,7 @@ def _is_identity_due(kind: ResourceType, host: Host, params: Any, order: CheckOr
     return order.identify or bool(kind.has_other_identity(host, params, order.identity))
 
 
-def read_identity(kind: ResourceType, host: Host, params: Any) -> Optional[dict[str, str]]:
+def read_identity(kind: ResourceType, host: Host, params: Any) -> dict[str, str] | None:
     """Return the resource identity, or None if it cannot be read now."""
     try:
         return dict(kind.read_identities(host, params))

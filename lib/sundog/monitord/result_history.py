@@ -11,7 +11,8 @@ import struct
 import threading
 import time
 from collections import deque
-from typing import Callable, Iterator, NamedTuple
+from collections.abc import Callable, Iterator
+from typing import NamedTuple
 
 from sundog.messages import msg, strerror
 from sundog.monitord.health_state import BAD, GOOD, UNKNOWN

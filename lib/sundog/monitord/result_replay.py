@@ -5,7 +5,8 @@ have acted, the outcome is UNDECIDED. A check slower than the other timeout coun
 """
 
 from collections import defaultdict
-from typing import Any, Iterable, NamedTuple, Optional
+from collections.abc import Iterable
+from typing import Any, NamedTuple
 
 from sundog._interfaces.monitor_type import load_monitor_type
 from sundog.config.model import Monitor, Steps
@@ -50,7 +51,7 @@ class Replay:
         self._tries = tries
         self._health = HealthState()
         self._failures: list[ReplayedFailure] = []
-        self._open: Optional[ReplayedFailure] = None
+        self._open: ReplayedFailure | None = None
 
     @property
     def failures(self) -> list[ReplayedFailure]:

@@ -7,7 +7,8 @@ thread.
 import contextlib
 import os
 import time
-from typing import Callable, NamedTuple
+from collections.abc import Callable
+from typing import NamedTuple
 
 from sundog import platforms
 from sundog.errors import SundogError

@@ -8,7 +8,8 @@ all. A check that has not returned is not started again, so a hung device delays
 """
 
 import heapq
-from typing import Any, Iterable, Mapping, NamedTuple, Optional
+from collections.abc import Iterable, Mapping
+from typing import Any, NamedTuple
 
 from sundog._interfaces.monitor_type import MonitorType, load_monitor_type
 from sundog._interfaces.resource_type import load_type_or_defaults
@@ -149,7 +150,7 @@ class CheckScheduler:
         group: str,
         resource: str,
         wanted: CheckSpec,
-        existing: Optional[ScheduledCheck],
+        existing: ScheduledCheck | None,
         is_same_run: bool,
         first: bool,
         again: int,
@@ -368,7 +369,7 @@ class CheckScheduler:
         order: CheckOrder,
         probe_result: ProbeResult,
         newest: float,
-        known: Optional[Mapping[str, str]],
+        known: Mapping[str, str] | None,
     ) -> None:
         """Record the result of a check.
 
@@ -608,7 +609,7 @@ class CheckScheduler:
         order: CheckOrder,
         now: float,
         result: ProbeResult,
-        served_at: Optional[float] = None,
+        served_at: float | None = None,
     ) -> None:
         evidence = item.take_evidence(self.groups[item.group].epoch, order, now, result, served_at)
         if evidence is not None:

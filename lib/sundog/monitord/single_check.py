@@ -1,7 +1,8 @@
 """Runs a monitor once on request, for `sundog monitor test`. The result causes no recovery."""
 
 import time
-from typing import Any, Mapping
+from collections.abc import Mapping
+from typing import Any
 
 from sundog.config.model import Monitor
 from sundog.json_types import Plain

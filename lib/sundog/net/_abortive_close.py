@@ -7,7 +7,7 @@ With a linger time of zero, it discards that data, and resets the connection.
 import contextlib
 import socket
 import struct
-from typing import Iterator
+from collections.abc import Iterator
 
 
 def set_abortive_close(connection: socket.socket, is_abortive: bool = True) -> None:

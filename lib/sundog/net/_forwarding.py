@@ -14,9 +14,10 @@ A forwarder gets each datagram unchanged in an *envelope*, which is a frame of i
 the first sender, the route and the final receiver. No node is listed twice, so no envelope circles.
 """
 
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from math import inf
-from typing import Iterable, NamedTuple, Optional, Sequence
+from typing import NamedTuple
 
 from sundog.core.messages.frames import Body, Heartbeat, Write
 from sundog.net.codec import MAX_PAYLOAD_BYTES
@@ -125,7 +126,7 @@ class IndirectPaths:
 
     # ---- evidence
 
-    def record_sending(self, now: float, peer: str, body: Optional[Body]) -> None:
+    def record_sending(self, now: float, peer: str, body: Body | None) -> None:
         """Record that a frame is due for the peer, and decide whether the peer is missed. A greeting has no body."""
         path = self._find_path(peer)
         if body is not None:
@@ -201,7 +202,7 @@ class IndirectPaths:
         """Return the first forwarder of each route on which the peer has recently received frames."""
         return [route[0] for route in self.list_routes(now, peer)] if self._find_path(peer).trusted_notes else []
 
-    def take_note(self, now: float, peer: str) -> Optional[PathNote]:
+    def take_note(self, now: float, peer: str) -> PathNote | None:
         """Return the next note for the peer, or None if the last one is too recent."""
         path = self._find_path(peer)
         is_gone = now > path.heard_at + self._greeting_s + _GONE_BEATS * self.beat_s

@@ -7,9 +7,10 @@ time that is left. That needs no thread, which a host with a full process table 
 import contextlib
 import io
 import socket
+from collections.abc import Mapping
 from http import HTTPStatus
 from http.client import HTTPConnection, HTTPMessage, HTTPResponse
-from typing import Any, Mapping, NamedTuple, Union
+from typing import Any, NamedTuple
 
 from sundog.messages import msg
 from sundog.net._abortive_close import discard_if_abandoned
@@ -65,7 +66,7 @@ def request(
     method: str,
     path: str,
     headers: Mapping[str, str],
-    body: Union[bytes, str, None] = None,
+    body: bytes | str | None = None,
     *,
     deadline: float,
     max_bytes: int,
@@ -120,5 +121,5 @@ def socket_timeout_s(deadline: float) -> float:
     """Return the time that is left, or raise `socket.timeout`."""
     left_s = time_left(deadline)
     if left_s <= 0:
-        raise socket.timeout(msg("timed out"))
+        raise TimeoutError(msg("timed out"))
     return left_s

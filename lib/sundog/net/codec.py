@@ -17,9 +17,11 @@ import operator
 import re
 import typing
 import zlib
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import MISSING, fields, is_dataclass
-from functools import lru_cache, partial
-from typing import Any, Callable, Mapping, Optional, Sequence
+from functools import cache, lru_cache, partial
+from types import UnionType
+from typing import Any
 
 from sundog.core.ledger import formats
 from sundog.core.ledger._features import Feature, supports
@@ -95,7 +97,7 @@ class BodyPacker:
     """
 
     def __init__(self) -> None:
-        self._last: tuple[Optional[frames.Body], bytes] = (None, b"")
+        self._last: tuple[frames.Body | None, bytes] = (None, b"")
 
     def pack(self, body: frames.Body, wire_format: int = formats.FIRST) -> bytes:
         if not isinstance(body, frames.LedgerIs) and not (isinstance(body, frames.Write) and body.block.ledger):
@@ -180,7 +182,7 @@ def _to_json(value: Any) -> Any:
     return value if kind in _JSON_SCALARS else _encoder_for(kind)(value)
 
 
-@lru_cache(maxsize=None)
+@cache
 def _encoder_for(kind: Any) -> Callable[[Any], Any]:
     """Return the function that converts a value of this class to plain JSON."""
     if issubclass(kind, Message):
@@ -303,7 +305,7 @@ def _reject_constant(name: str) -> None:
 _DECODER = json.JSONDecoder(parse_constant=_reject_constant)
 
 
-@lru_cache(maxsize=None)
+@cache
 def decoder_for(kind: Any) -> Decode:
     """Return the function that converts plain JSON to a value of the annotation `kind`, or raises FrameError."""
     if kind is GroupEntry:
@@ -312,7 +314,7 @@ def decoder_for(kind: Any) -> Decode:
         return _dataclass_decoder(kind)
     origin = typing.get_origin(kind)
     args = typing.get_args(kind)
-    if origin is typing.Union and len(args) == 2 and type(None) in args:
+    if origin in (typing.Union, UnionType) and len(args) == 2 and type(None) in args:
         return _optional_decoder(decoder_for(next(arg for arg in args if arg is not type(None))))
     if origin is typing.Literal:
         return _scalar_decoder(type(args[0]))  # a later version may send a value that is not listed
@@ -372,7 +374,7 @@ def _sequence_decoder(item: Decode) -> Decode:
     return decode
 
 
-def _tuple_decoder(items: tuple[Decode, ...], least: Optional[int] = None) -> Decode:
+def _tuple_decoder(items: tuple[Decode, ...], least: int | None = None) -> Decode:
     """Return a decoder for a list of fixed length. `least` is the minimum number of items; None requires all."""
     fewest = len(items) if least is None else least
 
@@ -393,7 +395,7 @@ def _mapping_decoder(item: Decode) -> Decode:
     return decode
 
 
-@lru_cache(maxsize=None)
+@cache
 def _field_decoders(kind: Any) -> tuple[tuple[Decode, ...], int]:
     """Return a decoder for each field of the dataclass, and the number of fields that every format has."""
     hints = typing.get_type_hints(kind)

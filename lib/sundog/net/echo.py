@@ -9,7 +9,7 @@ import contextlib
 import ipaddress
 import socket
 import struct
-from typing import Callable, Optional
+from collections.abc import Callable
 
 from sundog import runtime
 
@@ -35,7 +35,7 @@ def build_echo(kind: int, identifier: int, sequence: int, nonce: bytes) -> bytes
     return _HEADER.pack(kind, 0, checksum(raw), identifier, sequence) + nonce
 
 
-def parse_echo_reply(family: int, packet: bytes) -> Optional[tuple[int, int, bytes]]:
+def parse_echo_reply(family: int, packet: bytes) -> tuple[int, int, bytes] | None:
     """Return the identifier, sequence and nonce of an echo reply from a raw socket, or None for any other packet.
 
     An IPv4 packet arrives with its header, which contains its own length. An IPv6 packet arrives without (RFC 3542).

@@ -5,7 +5,7 @@ may arrive in any order and on any link; the replay filter admits each of them o
 """
 
 import struct
-from typing import Sequence
+from collections.abc import Sequence
 
 from sundog.errors import SundogError
 from sundog.messages import msg

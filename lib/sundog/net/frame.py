@@ -13,7 +13,7 @@ import hashlib
 import hmac
 import struct
 from functools import lru_cache
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog.core.messages.frames import Body
 from sundog.net.cipher import apply_key_stream
@@ -38,7 +38,7 @@ class Frame(NamedTuple):
     packed: bytes = b""  # the output of `pack_body`, or a fragment of it (net/fragments.py); empty in a hello
 
     @property
-    def body(self) -> Optional[Body]:
+    def body(self) -> Body | None:
         """The decoded body, or None for a hello. Raises FrameError."""
         return unpack_body(self.packed) if self.packed else None
 

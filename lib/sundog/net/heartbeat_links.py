@@ -10,7 +10,8 @@ import errno
 import socket
 import sys
 from collections import Counter
-from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Any
 
 from sundog import runtime
 from sundog.config.model import Cluster, NodeSpec, SerialLink
@@ -106,7 +107,7 @@ class HeartbeatLinks:
         self._bind_errors: dict[str, str] = {}
         self._packer = BodyPacker()
         self._pace = ReceivePacer(cluster.timing.beat_s)
-        self._polling: Optional[asyncio.TimerHandle] = None
+        self._polling: asyncio.TimerHandle | None = None
         self._reported_addresses: set[str] = set()  # senders already reported in the journal
         self._verified_datagrams: dict[bytes, Frame] = {}  # recently verified datagrams
         self._lines: dict[str, SerialLine] = {}
@@ -307,16 +308,16 @@ class HeartbeatLinks:
         self._deliver(*received_events)
         return len(received_events) == _MAX_BATCH
 
-    def _deliver(self, *received_events: Optional[FrameReceived]) -> None:
+    def _deliver(self, *received_events: FrameReceived | None) -> None:
         events = [event for event in received_events if event is not None]
         if events:
             self.deliver(*events)
 
-    def _receive(self, link: str, source: Any, datagram: bytes) -> Optional[FrameReceived]:
+    def _receive(self, link: str, source: Any, datagram: bytes) -> FrameReceived | None:
         self.received += 1
         return self._admit(link, source, datagram)
 
-    def _admit(self, link: str, source: Any, datagram: bytes, carrier: Route = ()) -> Optional[FrameReceived]:
+    def _admit(self, link: str, source: Any, datagram: bytes, carrier: Route = ()) -> FrameReceived | None:
         """Return the event for a datagram, if there is one. `carrier` is the route on which it has come."""
         now = self.loop.time()
         try:
@@ -357,7 +358,7 @@ class HeartbeatLinks:
             self._peer_formats[frame.sender] = advertised_format(body.not_ready or {})
         return FrameReceived(link, frame.sender, frame.boot_id, frame.incarnation, body)
 
-    def _open_envelope(self, frame: Frame) -> Optional[FrameReceived]:
+    def _open_envelope(self, frame: Frame) -> FrameReceived | None:
         """Admit the datagram in an envelope for this node, or send the envelope on to its next stop."""
         stops, datagram = unpack_envelope(frame.packed)
         receiver = stops[-1]
@@ -480,7 +481,7 @@ class HeartbeatLinks:
             self._transmit(link, run.sources.get(link, configured), kind, *datagrams)
         self._forward(to, routes, *datagrams)
 
-    def _choose_routes(self, to: str, body: Optional[Body]) -> Sequence[Route]:
+    def _choose_routes(self, to: str, body: Body | None) -> Sequence[Route]:
         """Return the routes of the next frame. While the links to the peer fail, a path note goes first."""
         now = self.loop.time()
         if len(self._peers) > 1 and supports(self.ledger_format, Feature.FORWARDING):
@@ -528,7 +529,7 @@ class HeartbeatLinks:
             for link in self._peers[to]:
                 self.greet(link, to)
 
-    def greet(self, link: str, to: Optional[str] = None) -> None:
+    def greet(self, link: str, to: str | None = None) -> None:
         """Send a hello on one link, to one peer or to all. The reply carries the peer's session."""
         for peer, peer_links in self._peers.items():
             if link in peer_links and to in (None, peer):

@@ -3,7 +3,7 @@
 import re
 import socket
 import ssl
-from typing import Callable, Optional
+from collections.abc import Callable
 
 from sundog.net import tls_contexts
 
@@ -52,7 +52,7 @@ def _pin(tls: ssl.SSLContext, trusted: str) -> None:
 
 
 def connect(
-    address: tuple[str, int], timeout_s: Optional[float], create_context: Callable[[], ssl.SSLContext], trusted: str
+    address: tuple[str, int], timeout_s: float | None, create_context: Callable[[], ssl.SSLContext], trusted: str
 ) -> ssl.SSLSocket:
     """Open a connection with a context of this module. `create_context` must return a new one at each call.
 
@@ -75,7 +75,7 @@ def connect(
         raise
 
 
-def _shake_hands(address: tuple[str, int], timeout_s: Optional[float], tls: ssl.SSLContext) -> ssl.SSLSocket:
+def _shake_hands(address: tuple[str, int], timeout_s: float | None, tls: ssl.SSLContext) -> ssl.SSLSocket:
     with socket.create_connection(address, timeout_s) as plain:
         plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         return tls.wrap_socket(plain, server_hostname=address[0])

@@ -9,7 +9,7 @@ can refuse one of them.
 """
 
 from dataclasses import dataclass, field
-from typing import Any, Optional
+from typing import Any
 
 from sundog.net.codec import FrameError
 from sundog.net.fragments import FRAGMENT_MARK, Reassembler
@@ -130,6 +130,6 @@ class ReplayFilter:
 
         self.runs[sender] = [run for run in self.runs[sender] if stays(run)][-_MAX_RUNS:]
 
-    def live_runs(self, name: str, boot_id: Optional[str] = None) -> list[PeerRun]:
+    def live_runs(self, name: str, boot_id: str | None = None) -> list[PeerRun]:
         """Return the live runs of node `name`; with `boot_id`, only those of that boot."""
         return [run for run in self.runs.get(name, ()) if boot_id is None or run.boot_id == boot_id]

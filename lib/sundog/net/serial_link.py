@@ -16,8 +16,8 @@ import struct
 import termios
 import zlib
 from collections import Counter
+from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import Callable, Optional
 
 from sundog.messages import msg, strerror
 from sundog.net import serial_port
@@ -42,7 +42,7 @@ def stuff_packet(packet: bytes) -> bytes:
     return b"\x7e" + text + b"\x7e"
 
 
-def unstuff_packet(packet: bytes) -> Optional[bytes]:
+def unstuff_packet(packet: bytes) -> bytes | None:
     """Unescape the bytes between two flags. Return None if they end in the middle of an escape."""
     out = bytearray()
     escaped = False
@@ -101,7 +101,7 @@ class SerialReceiver:
                     datagrams.append(datagram)
         return datagrams
 
-    def _accept_packet(self, packet: bytes) -> Optional[bytes]:
+    def _accept_packet(self, packet: bytes) -> bytes | None:
         text = unstuff_packet(packet) if len(packet) <= _MAX_PACKET_BYTES else None
         if (
             text is None
@@ -196,10 +196,10 @@ class SerialLine:
         self.log = tell
         self.unsent = unsent
         self.receiver = SerialReceiver()
-        self._port: Optional[int] = None  # a descriptor
+        self._port: int | None = None  # a descriptor
         self._outbox = SerialOutbox()
         self._writing = b""
-        self._retry: Optional[asyncio.TimerHandle] = None
+        self._retry: asyncio.TimerHandle | None = None
         self._last_error = ""
 
     def open(self) -> None:

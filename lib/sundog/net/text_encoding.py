@@ -5,7 +5,7 @@ agree on a ledger whether or not the IDs have reached them.
 """
 
 from functools import cached_property
-from typing import Any, Optional
+from typing import Any
 
 from sundog import message_codec
 
@@ -21,7 +21,7 @@ class DeferredText:
         return self.english, message_codec.describe(self.english)
 
 
-def decode_text_with_id(pair: Any) -> Optional[str]:
+def decode_text_with_id(pair: Any) -> str | None:
     """Return the message, or None if `pair` is malformed. A description of another text is ignored."""
     if type(pair) is not list or len(pair) != 2 or type(pair[0]) is not str:
         return None

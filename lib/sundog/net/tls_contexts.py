@@ -1,7 +1,6 @@
 """Creates TLS contexts that refuse TLS 1.0 and 1.1."""
 
 import ssl
-from typing import Optional
 
 
 def require_tls_1_2(context: ssl.SSLContext) -> ssl.SSLContext:
@@ -27,7 +26,7 @@ def create_unverified_context() -> ssl.SSLContext:
     return context
 
 
-def create_verifying_context(ca_file: Optional[str] = None) -> ssl.SSLContext:
+def create_verifying_context(ca_file: str | None = None) -> ssl.SSLContext:
     """Return a client context that trusts the certificates in `ca_file`, or else the host's. Raises OSError."""
     context = require_tls_1_2(ssl.create_default_context(cafile=ca_file))
     # Python 3.13 is strict by default, and then refuses many private authorities that other clients accept.

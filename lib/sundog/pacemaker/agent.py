@@ -5,7 +5,8 @@ import contextlib
 import os
 import time
 import traceback
-from typing import Any, Callable, Iterable, Mapping, Optional, cast
+from collections.abc import Callable, Iterable, Mapping
+from typing import Any, cast
 
 from sundog.alertd.status_report import LatestReport
 from sundog.config.model import Cluster
@@ -60,7 +61,7 @@ class NoPeers:
         return []
 
     async def ask_all(
-        self, request: Mapping[str, Any], nodes: Optional[Iterable[str]] = None, within_s: float = 0.0
+        self, request: Mapping[str, Any], nodes: Iterable[str] | None = None, within_s: float = 0.0
     ) -> dict[str, Answer]:
         return {}
 
@@ -167,7 +168,7 @@ class PacemakerAgent:
             cast(HealthProblem, {**problem.as_json(onset.since, now - onset.at), "incident": False})
             for problem, onset in zip(problems, onsets)
         ]
-        age_s: Optional[float] = None if self.view.read_at is None else round(now - self.view.read_at, 1)
+        age_s: float | None = None if self.view.read_at is None else round(now - self.view.read_at, 1)
         alertd_age_s = self.alerting.summary()["age_s"]
         state = build_state(self.view, self.cluster.name, self.name, self._reader.version, self.notes.maintenance)
         health: ClusterHealth = {

@@ -8,8 +8,8 @@ every request is confirmed by a new reading.
 import asyncio
 import shlex
 import time
+from collections.abc import Callable, Iterable
 from functools import partial
-from typing import Callable, Iterable, Optional
 
 from sundog import polling
 from sundog.core.cause import codes
@@ -37,7 +37,7 @@ _CONFIRM_POLL_S = 0.3
 RETRY_S = 60.0
 
 
-def find_group(reading: Optional[Reading], group: str) -> TopResource:
+def find_group(reading: Reading | None, group: str) -> TopResource:
     """Raises UnknownGroup."""
     resources = reading.report.resources if reading else {}
     if group in resources:
@@ -49,7 +49,7 @@ def find_group(reading: Optional[Reading], group: str) -> TopResource:
     raise UnknownGroup(msg("there is no group {group}", group=clean(group, 80)), remedy)
 
 
-def check_node(reading: Optional[Reading], node: str) -> None:
+def check_node(reading: Reading | None, node: str) -> None:
     """Raises SundogError."""
     if reading is None or node not in reading.report.nodes:
         raise SundogError(

@@ -2,8 +2,9 @@
 
 import re
 from collections import defaultdict
+from collections.abc import Iterator
 from functools import cached_property
-from typing import Iterator, NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog.messages import msg
 from sundog.pacemaker.model import UnreadableOutput, strip_instance_number
@@ -117,7 +118,7 @@ class CibDocument:
             if any(pair.get("name") == name for element in elements for pair in element.iter("nvpair")):
                 yield lifetime
 
-    def preferred_node(self, resource: str) -> Optional[str]:
+    def preferred_node(self, resource: str) -> str | None:
         """Return the node of the permanent constraint that `crm_resource --move` has left, if there is one."""
         constraint = self._constraints.get(move_constraint_id(resource))
         return None if constraint is None else constraint.get("node")

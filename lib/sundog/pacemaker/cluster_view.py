@@ -1,6 +1,7 @@
 """Keeps the latest reading, and what follows from the sequence of readings: the states of groups, and their ages."""
 
-from typing import Callable, Hashable, Mapping, NamedTuple, Optional
+from collections.abc import Callable, Hashable, Mapping
+from typing import NamedTuple
 
 from sundog.errors import SundogError
 from sundog.messages import msg
@@ -30,19 +31,19 @@ class ClusterView:
     def __init__(self, clock: Callable[[], float], wall: Callable[[], float]) -> None:
         self.clock = clock
         self.wall = wall
-        self.reading: Optional[Reading] = None
-        self.read_at: Optional[float] = None
+        self.reading: Reading | None = None
+        self.read_at: float | None = None
         self.version = 0
         self.groups: dict[str, GroupState] = {}
         self.epochs: dict[str, int] = {}
         self.failovers = FailoverFinder()
         self.maintenance: Mapping[str, ActiveMaintenance] = {}
         self.first_seen: dict[tuple[str, str], FirstSeen] = {}
-        self._error: Optional[SundogError] = PacemakerDown(msg("Pacemaker has not been read yet"), START_REMEDY)
+        self._error: SundogError | None = PacemakerDown(msg("Pacemaker has not been read yet"), START_REMEDY)
         self._settled: Mapping[str, TopResource] = {}  # the resources when the DC was last idle
 
     @property
-    def error(self) -> Optional[SundogError]:
+    def error(self) -> SundogError | None:
         """The reason why `reading` is not the current state; None if it is."""
         if self._error is None and self.read_at is not None and self.clock() >= self.read_at + STALE_S:
             return PacemakerDown(
@@ -97,5 +98,5 @@ class ClusterView:
         self.epochs[group] += 1
 
 
-def _is_new_assignment(before: Optional[GroupState], group: GroupState) -> bool:
+def _is_new_assignment(before: GroupState | None, group: GroupState) -> bool:
     return group.owner is not None and (before is None or before.owner != group.owner)

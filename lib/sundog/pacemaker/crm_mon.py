@@ -5,7 +5,7 @@ is recorded as a surprise, and never counts as running.
 """
 
 import re
-from typing import Iterator, Optional
+from collections.abc import Iterator
 from xml.etree.ElementTree import Element
 
 from sundog.messages import join, msg
@@ -139,7 +139,7 @@ class _ReportParser:
     def _note_element(self, element: Element) -> None:
         self._surprises.append(msg("element {tag} is unknown", tag=clean(element.tag, 40)))
 
-    def _flag(self, element: Element, attribute: str, default: Optional[bool] = None) -> bool:
+    def _flag(self, element: Element, attribute: str, default: bool | None = None) -> bool:
         value = element.get(attribute)
         if value is None and default is not None:
             return default
@@ -160,7 +160,7 @@ class _ReportParser:
             element.get("health", "green"),
         )
 
-    def _parse_top(self, element: Element) -> Optional[TopResource]:
+    def _parse_top(self, element: Element) -> TopResource | None:
         if element.tag not in ("resource", "group", "clone", "bundle"):
             self._note_element(element)
             return None

@@ -1,6 +1,7 @@
 """Finds the moves of groups that no operator has asked for, in the sequence of readings. Pure."""
 
-from typing import Mapping, NamedTuple, Optional
+from collections.abc import Mapping
+from typing import NamedTuple
 
 from sundog.messages import msg
 from sundog.pacemaker import group_states
@@ -60,7 +61,7 @@ class FailoverFinder:
                 self._places[name] = _Place(node, frozenset(reading.report.failures_of(resource)))
 
 
-def find_serving_node(resource: TopResource, group: GroupState) -> Optional[str]:
+def find_serving_node(resource: TopResource, group: GroupState) -> str | None:
     """Return the one node on which the group serves. A clone has one only if it has one promoted instance."""
     if group.condition != group_states.RUNNING:
         return None

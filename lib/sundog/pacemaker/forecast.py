@@ -3,7 +3,7 @@
 import os
 import tempfile
 from collections import Counter
-from typing import Iterable, Optional
+from collections.abc import Iterable
 from xml.etree.ElementTree import Element, SubElement, tostring
 
 from sundog.messages import msg
@@ -105,7 +105,7 @@ class Scenario:
 
     def put_in_standby(self, node: str) -> "Scenario":
         nodes = self._section("nodes")
-        element: Optional[Element] = next((candidate for candidate in nodes if candidate.get("uname") == node), None)
+        element: Element | None = next((candidate for candidate in nodes if candidate.get("uname") == node), None)
         if element is None:  # A remote node has no entry until it has an attribute.
             element = SubElement(nodes, "node", id=f"sundog-{len(nodes)}", uname=node, type="remote")
         _override(element, "instance_attributes", "standby", "on")

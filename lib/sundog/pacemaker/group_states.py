@@ -1,6 +1,7 @@
 """Derives Sundog's state of a group from the states of its Pacemaker resources. Pure."""
 
-from typing import Mapping, NamedTuple, Optional
+from collections.abc import Mapping
+from typing import NamedTuple
 
 from sundog.messages import msg
 from sundog.pacemaker.model import (
@@ -36,7 +37,7 @@ class GroupState(NamedTuple):
     state: str
     condition: str
     wanted: str
-    owner: Optional[str]
+    owner: str | None
     active_on: Mapping[str, str]
     why: str
 
@@ -48,7 +49,7 @@ def assess_group(resource: TopResource, report: ClusterReport, is_changing: bool
     owner = min(active_on, key=lambda node: active_on[node] != PROMOTED, default=None)
     instances = [instance for instance in resource.instances if any(primitive.nodes for primitive in instance)]
 
-    def result(state: str, condition: str, why: str, node: Optional[str] = owner) -> GroupState:
+    def result(state: str, condition: str, why: str, node: str | None = owner) -> GroupState:
         return GroupState(state, condition, wanted, node, active_on, why)
 
     if not instances:

@@ -5,8 +5,9 @@ numbers the readings that changed something. Without a DC and quorum, a reading 
 """
 
 import zlib
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from typing import Any, Iterator, Optional, Sequence
+from typing import Any
 
 from sundog.core.cause import codes, sentences
 from sundog.core.cause.codes import Cause
@@ -32,10 +33,10 @@ class _RecordedGroup:
     """The last recorded state of a group."""
 
     node: str = ""  # where it serves, or last served
-    cause: Optional[Cause] = codes.NO_CAUSE  # why it is down; None while it serves
-    starts: Optional[_Starts] = None
+    cause: Cause | None = codes.NO_CAUSE  # why it is down; None while it serves
+    starts: _Starts | None = None
     is_migrating: bool = False
-    double_run: Optional[dict[str, Any]] = None  # the fields of its DOUBLE-OWNER, while that lasts
+    double_run: dict[str, Any] | None = None  # the fields of its DOUBLE-OWNER, while that lasts
 
 
 class HistoryDeriver:
@@ -45,7 +46,7 @@ class HistoryDeriver:
         self._version = max((record["ledger"] for record in stored), default=0)
         self._groups: dict[str, _RecordedGroup] = {}
         self._lost: dict[str, Cause] = {}
-        self._previous: Optional[Reading] = None
+        self._previous: Reading | None = None
         self._previous_at = 0.0
         self._elapsed_s = 0.0  # since the previous reading
         self._is_late = False  # the reading follows a gap
@@ -134,7 +135,7 @@ class HistoryDeriver:
             yield {**make_entry("GROUP-ONLINE", "notice", text, resource.id, known.node, fields), "starts": starts}
         known.is_migrating = False
 
-    def _find_new_failure(self, reading: Reading, resource: TopResource) -> Optional[FailedAction]:
+    def _find_new_failure(self, reading: Reading, resource: TopResource) -> FailedAction | None:
         earlier = {
             (failure.resource, failure.node, failure.call) for failure in (self._previous or reading).report.failures
         }
@@ -154,7 +155,7 @@ class HistoryDeriver:
         resource: TopResource,
         group: GroupState,
         known: _RecordedGroup,
-        failure: Optional[FailedAction],
+        failure: FailedAction | None,
     ) -> Cause:
         if group.wanted == "offline" and group.condition != group_states.STOP_FAILED:
             return Cause(codes.OFFLINE_REQUESTED)
@@ -176,9 +177,7 @@ class HistoryDeriver:
             codes.OTHER, detail=group.why or msg("Pacemaker has moved it because of its constraints or scores")
         )
 
-    def _find_beginning(
-        self, reading: Reading, known: _RecordedGroup, failure: Optional[FailedAction]
-    ) -> dict[str, Any]:
+    def _find_beginning(self, reading: Reading, known: _RecordedGroup, failure: FailedAction | None) -> dict[str, Any]:
         """Return the fields that date the last evidence of service.
 
         A recurring monitor last passed one interval before it failed. Pacemaker does not tell when a node was lost.
@@ -188,7 +187,7 @@ class HistoryDeriver:
         return heard if node is not None and node.is_up else {**heard, "unseen": 1}
 
 
-def _find_starts(reading: Reading, resource: TopResource, only_node: Optional[str]) -> _Starts:
+def _find_starts(reading: Reading, resource: TopResource, only_node: str | None) -> _Starts:
     starts: _Starts = {}
     for primitive in resource.primitives:
         for node in (candidate for candidate in primitive.nodes if only_node in (None, candidate)):

@@ -1,6 +1,6 @@
 """Writes the changes between two states of the cluster to the journal."""
 
-from typing import Mapping, Optional, Sequence
+from collections.abc import Mapping, Sequence
 
 from sundog.health.problem import Key, Problem
 from sundog.health.problem_codes import CRITICAL
@@ -26,7 +26,7 @@ class ChangeRecorder:
 
     def __init__(self, journal: JournalWriter) -> None:
         self._journal = journal
-        self._dc: Optional[str] = None
+        self._dc: str | None = None
         self._groups: Mapping[str, tuple[str, Mapping[str, str]]] = {}
         self._problems: dict[Key, Problem] = {}
 
@@ -57,7 +57,7 @@ class ChangeRecorder:
         else:
             self._journal.add("PCMK-PROBLEM", "warning", text, group, node, fields=fields)
 
-    def _record_places(self, view: ClusterView, dc: Optional[str]) -> None:
+    def _record_places(self, view: ClusterView, dc: str | None) -> None:
         if dc != self._dc:
             self._journal.add("PCMK-DC", "notice", msg("{node} is the DC, and has quorum", node=dc), node=dc or "")
             self._dc = dc

@@ -7,7 +7,7 @@ import asyncio
 import os
 import signal
 import sys
-from typing import Callable
+from collections.abc import Callable
 
 from sundog.alert.syslog import Syslog
 from sundog.control.client import PACEMAKER_FILE

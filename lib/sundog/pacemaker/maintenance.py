@@ -1,6 +1,7 @@
 """Finds the maintenance in a reading: maintenance mode, nodes in standby or maintenance, and unmanaged groups. Pure."""
 
-from typing import Iterator, Mapping, NamedTuple
+from collections.abc import Iterator, Mapping
+from typing import NamedTuple
 
 from sundog.pacemaker.model import ClusterReport, TopResource
 from sundog.pacemaker.notes import maintenance_key

@@ -1,6 +1,7 @@
 """One reading of a Pacemaker cluster, in Pacemaker's terms."""
 
-from typing import Iterator, Mapping, NamedTuple, Optional
+from collections.abc import Iterator, Mapping
+from typing import NamedTuple
 
 from sundog.errors import SundogError
 
@@ -121,7 +122,7 @@ class Ban(NamedTuple):
 class ClusterReport(NamedTuple):
     """The output of crm_mon. `surprises` describes the parts of it that this version does not understand."""
 
-    dc: Optional[str]
+    dc: str | None
     has_quorum: bool
     is_in_maintenance: bool
     stops_all: bool

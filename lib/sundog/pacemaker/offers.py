@@ -1,6 +1,7 @@
 """Lists the operations that the agent offers, and the reason for each one that it does not."""
 
-from typing import Any, Mapping
+from collections.abc import Mapping
+from typing import Any
 
 from sundog.control.operation_table import CLUSTER_REQUESTS, OPERATIONS, ROOT
 from sundog.control.operation_table import UNSUPPORTED as CODE

@@ -1,6 +1,7 @@
 """Finds the health problems of a Pacemaker cluster. Pure."""
 
-from typing import Any, Iterator, Mapping
+from collections.abc import Iterator, Mapping
+from typing import Any
 
 from sundog.alertd import status_report
 from sundog.errors import SundogError

@@ -1,7 +1,7 @@
 """The operations that explain groups, resources and drains of a Pacemaker cluster. They change nothing."""
 
 import asyncio
-from typing import Iterator, Optional
+from collections.abc import Iterator
 
 from sundog.control.replies.groups import CandidateNode, GroupExplanation, ResourceRow
 from sundog.control.replies.nodes import DrainedGroup, SwitchOffHazard
@@ -30,7 +30,7 @@ class ClusterQueries:
         self._agent = agent
         self._view = agent.view
         self._command_lock = asyncio.Lock()  # Readers may not start any number of commands.
-        self._forecast: Optional[tuple[Reading, Forecast]] = None
+        self._forecast: tuple[Reading, Forecast] | None = None
 
     def _last_reading(self) -> Reading:
         if self._view.reading is None:

@@ -1,6 +1,7 @@
 """Takes readings of the cluster, with as few commands as possible."""
 
-from typing import Callable, NamedTuple, Optional
+from collections.abc import Callable
+from typing import NamedTuple
 
 from sundog.pacemaker.cib import CibDocument
 from sundog.pacemaker.crm_mon import parse_report
@@ -27,7 +28,7 @@ class ClusterReader:
         self.local_node = ""
         self._tools = tools
         self._clock = clock
-        self._last: Optional[Reading] = None
+        self._last: Reading | None = None
         self._last_at = 0.0
 
     def read(self) -> Reading:

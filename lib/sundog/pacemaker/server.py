@@ -3,8 +3,9 @@
 import asyncio
 import os
 import time
+from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from functools import partial
-from typing import Any, Awaitable, Callable, Collection, Mapping, NamedTuple, Optional, Sequence
+from typing import Any, NamedTuple
 
 from sundog import platforms
 from sundog.control.operation_table import OPERATIONS
@@ -190,7 +191,7 @@ class AgentServer(BaseControlServer):
 
 
 def _guard(name: str, handlers: Mapping[str, SharedHandler]) -> Handler:
-    async def handle_if_offered(call: SharedCall, **fields: Any) -> Optional[Answer]:
+    async def handle_if_offered(call: SharedCall, **fields: Any) -> Answer | None:
         check_offered(name, fields)
         return await handlers[name](call, **fields)
 

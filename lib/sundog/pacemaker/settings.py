@@ -2,7 +2,6 @@
 
 import os
 from pathlib import Path
-from typing import Optional
 
 from sundog.config.fields import BadValue, Field, Name, Word
 from sundog.config.load import read_text_file
@@ -63,7 +62,7 @@ class SettingsReader:
         self._signature = self._read_signature()
         self._settings = load_settings(path)
 
-    def _read_signature(self) -> Optional[tuple[int, int, int]]:
+    def _read_signature(self) -> tuple[int, int, int] | None:
         try:
             file = os.stat(self.path)
         except OSError:

@@ -1,6 +1,6 @@
 """Presents a Pacemaker cluster in Sundog's status model (control/replies/status.py). Pure."""
 
-from typing import Mapping, Optional
+from collections.abc import Mapping
 
 from sundog.control.replies.common import StateCause, UnsupportedOperation
 from sundog.control.replies.groups import GroupFailure, GroupStatus
@@ -176,7 +176,7 @@ def _build_failures(failures: list[FailedAction]) -> list[GroupFailure]:
     ]
 
 
-def _build_maintenance(view: ClusterView, key: str, note: Optional[MaintenanceNote]) -> MaintenanceEntry:
+def _build_maintenance(view: ClusterView, key: str, note: MaintenanceNote | None) -> MaintenanceEntry:
     active = view.maintenance[key]
     note = note or MaintenanceNote(active.setting, "Pacemaker", view.first_seen["maintenance", key].time, 0)
     entry: MaintenanceEntry = {

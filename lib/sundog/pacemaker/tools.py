@@ -4,7 +4,7 @@ Each value is joined to its option with `=`, so a name that begins with a hyphen
 """
 
 import re
-from typing import Optional, Sequence
+from collections.abc import Sequence
 from xml.etree.ElementTree import Element, tostring
 
 from sundog.errors import SundogError
@@ -32,7 +32,7 @@ class PacemakerTools:
     def __init__(self, run: Run) -> None:
         self._run = run
 
-    def _call(self, command: Sequence[str], input: Optional[str] = None) -> CommandResult:
+    def _call(self, command: Sequence[str], input: str | None = None) -> CommandResult:
         name = command[0]
         try:
             done = self._run([f"{DIRECTORY}/{name}", *command[1:]], timeout_s=TIMEOUT_S, input=input)
@@ -58,7 +58,7 @@ class PacemakerTools:
             raise PacemakerDown(msg("Pacemaker is not running on this node"), START_REMEDY)
         return done
 
-    def _output(self, *command: str, input: Optional[str] = None) -> str:
+    def _output(self, *command: str, input: str | None = None) -> str:
         done = self._call(command, input)
         if not done.ok:
             raise CommandFailed(done)

@@ -3,9 +3,9 @@
 A certain failure refuses planned work, so resource/_callers/preflight.py assumes little without a rating.
 """
 
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from enum import Enum, auto
-from typing import Iterator, Optional, Sequence, TypeVar, Union
 
 from sundog.errors import SundogError
 from sundog.platforms.problems import CodedProblem
@@ -30,19 +30,16 @@ class FailsBecauseOf:
         self.causes: Sequence[str] = causes
 
 
-StartRating = Union[NextStart, FailsBecauseOf]
+StartRating = NextStart | FailsBecauseOf
 
 
-_Result = TypeVar("_Result", CodedProblem, SundogError)
-
-
-def rate(result: _Result, rating: StartRating) -> _Result:
+def rate[Result: (CodedProblem, SundogError)](result: Result, rating: StartRating) -> Result:
     """Return a check's problem or error with its meaning for the next start. Its first rating stands."""
     vars(result).setdefault("next_start", rating)
     return result
 
 
-def read_rating(result: object) -> Optional[StartRating]:
+def read_rating(result: object) -> StartRating | None:
     return getattr(result, "next_start", None)
 
 

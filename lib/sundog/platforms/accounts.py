@@ -5,7 +5,7 @@ journal record that name too.
 """
 
 import pwd
-from typing import Iterable, Sequence
+from collections.abc import Iterable, Sequence
 
 from sundog.system.run import Run
 

@@ -6,7 +6,7 @@ resource checks for its file too. Both mechanisms work while no coordinator runs
 
 import contextlib
 import os
-from typing import Iterable
+from collections.abc import Iterable
 
 from sundog.directories import RUN, make_directory
 

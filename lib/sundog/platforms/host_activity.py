@@ -1,6 +1,7 @@
 """The interface through which health checks and host probes observe processes, load and the network."""
 
-from typing import Callable, Collection, NamedTuple, Optional
+from collections.abc import Callable, Collection
+from typing import NamedTuple
 
 from sundog.system.process_usage import Usage
 from sundog.system.run import Run
@@ -47,7 +48,7 @@ class HostActivity:
         """Return whether the processors are mostly free and no I/O request is outstanding."""
         raise NotImplementedError
 
-    def read_memory(self, run: Run) -> Optional[tuple[int, int]]:
+    def read_memory(self, run: Run) -> tuple[int, int] | None:
         """Return the bytes of physical memory, and those that are free or that caches can release. None if unknown."""
         return None
 
@@ -55,11 +56,11 @@ class HostActivity:
         """Return the release of the running operating system, for people, or "" if it is unknown."""
         return ""
 
-    def read_obtainable_memory(self) -> Optional[int]:
+    def read_obtainable_memory(self) -> int | None:
         """Return the bytes that processes can still use, or None if the kernel grants only memory that it has."""
         return None
 
-    def prepare_network_listener(self, changed: Callable[[], None]) -> Optional[Callable[[], None]]:
+    def prepare_network_listener(self, changed: Callable[[], None]) -> Callable[[], None] | None:
         """Return a function that calls `changed` whenever an address is removed or a link changes, for ever.
 
         None means that route(8) reports these changes (monitord/route_events.py).

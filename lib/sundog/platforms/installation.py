@@ -1,7 +1,8 @@
 """The interface through which `sundog init` installs and starts Sundog's own services."""
 
+from collections.abc import Sequence
 from dataclasses import astuple
-from typing import Protocol, Sequence
+from typing import Protocol
 
 from sundog.records import dataclass
 from sundog.system.run import Run

@@ -7,7 +7,8 @@ processes; signalling and waiting are the same on all platforms.
 import os
 import signal
 import time
-from typing import Collection, Mapping, NamedTuple, Optional, Sequence
+from collections.abc import Collection, Mapping, Sequence
+from typing import NamedTuple
 
 from sundog import polling
 from sundog.errors import SundogError
@@ -111,7 +112,7 @@ def describe_stopped(pids: Sequence[int]) -> str:
     return msg("all its processes are stopped, by a signal or a debugger: {pids}", pids=" ".join(map(str, pids)))
 
 
-def as_all_stopped(pids: Sequence[int]) -> Optional[StoppedProcesses]:
+def as_all_stopped(pids: Sequence[int]) -> StoppedProcesses | None:
     """Describe the result of `stopped_pids`."""
     return StoppedProcesses(tuple(pids), describe_stopped(pids)) if pids else None
 

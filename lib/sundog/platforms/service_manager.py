@@ -27,7 +27,8 @@ A `name` is what the host calls a unit or one of its own services. Code outside 
 messages, to platforms/processes.py and to platforms/hold_files.py, and never looks into them.
 """
 
-from typing import Mapping, NamedTuple, Optional, Sequence
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
 
 from sundog.config.model import Cluster, Group
 from sundog.errors import SundogError
@@ -127,7 +128,7 @@ class ServiceManager:
         """Return the host's name of a unit, whether or not it is defined. Never blocks."""
         raise NotImplementedError
 
-    def unit_of(self, name: str) -> Optional[Unit]:
+    def unit_of(self, name: str) -> Unit | None:
         """Return the unit for which `name_of` gives this name, or None for any other text. Never blocks."""
         raise NotImplementedError
 
@@ -184,7 +185,7 @@ class ServiceManager:
         """
         raise NotImplementedError
 
-    def recall_states(self) -> Optional[UnitStates]:
+    def recall_states(self) -> UnitStates | None:
         """Return the last result of `states` if it is known to be still valid, or else None. Never blocks."""
         return None
 
@@ -195,7 +196,7 @@ class ServiceManager:
         """
         return {}
 
-    def recall_starts(self, names: Sequence[str]) -> Optional[Mapping[str, StartRecord]]:
+    def recall_starts(self, names: Sequence[str]) -> Mapping[str, StartRecord] | None:
         """Return the last result of `read_starts` if it is known to be still valid, or else None. Never blocks."""
         return None
 

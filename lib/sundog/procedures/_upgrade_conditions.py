@@ -5,7 +5,8 @@ Either may be the repair for a service that is down, so both require only that n
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Iterator, Mapping, NamedTuple, Optional
+from collections.abc import Iterator, Mapping
+from typing import TYPE_CHECKING, NamedTuple
 
 from sundog.core.cause import codes
 from sundog.core.cause.state_words import describe_group_state
@@ -27,7 +28,7 @@ class _Service(NamedTuple):
     is_excused: bool  # an operator has suspended or stopped the application
 
 
-def find_upgrade_blockers(status: ClusterStatus, before: Optional[ClusterStatus] = None) -> list[str]:
+def find_upgrade_blockers(status: ClusterStatus, before: ClusterStatus | None = None) -> list[str]:
     """Return the reasons why no further node may get the package, given the status `before` the last node's turn."""
     if before is None:
         return find_patch_blockers(status, {})
@@ -113,7 +114,7 @@ def _list_services(status: ClusterStatus) -> Iterator[_Service]:
             yield _Service(name, label, rank, problem, is_stopped or own["code"] == codes.PART_SUSPENDED)
 
 
-def _rank_group(group: GroupStatus, service: Optional[ServiceStatus]) -> int:
+def _rank_group(group: GroupStatus, service: ServiceStatus | None) -> int:
     if group["state"] != "online":
         return DOWN
     if group.get("serving") if service is None else service["state"] == "stopped":  # all that should run does

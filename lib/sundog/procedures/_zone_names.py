@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from fnmatch import fnmatchcase
-from typing import TYPE_CHECKING, Collection, Iterator, NamedTuple, Optional, Sequence
+from typing import TYPE_CHECKING, NamedTuple
 
 from sundog.errors import ConfigProblem, SundogError
 from sundog.messages import join, msg
@@ -46,7 +47,7 @@ def list_zones(status: ClusterStatus) -> list[ProtectedZone]:
     ]
 
 
-def find_zone(wanted: str, zones: Sequence[ProtectedZone]) -> Optional[ProtectedZone]:
+def find_zone(wanted: str, zones: Sequence[ProtectedZone]) -> ProtectedZone | None:
     """Return the zone with this name, or else with this GROUP.RESOURCE. Raises ConfigProblem if several have it."""
     matches = [zone for zone in zones if zone.name == wanted] or [zone for zone in zones if zone.label == wanted]
     if len(matches) > 1:
@@ -101,12 +102,12 @@ def match_zones(patterns: Sequence[str], zones: Sequence[ProtectedZone]) -> list
     return list(dict.fromkeys(matches))
 
 
-def find_unless_group(status: ClusterStatus, wanted: str) -> Optional[ProtectedZone]:
+def find_unless_group(status: ClusterStatus, wanted: str) -> ProtectedZone | None:
     """Like `find_zone`, for an argument that is a group or a zone. The name of a group always means that group."""
     return None if wanted in status["groups"] else find_zone(wanted, list_zones(status))
 
 
-def look_up(session: ProcedureSession, wanted: str) -> Optional[ZoneInStatus]:
+def look_up(session: ProcedureSession, wanted: str) -> ZoneInStatus | None:
     """Like `find_unless_group`, for a command that also works without a coordinator, which then knows no zone."""
     try:
         status = session.ask(_LOOK_UP_S, op="status")["status"]

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Optional
+from typing import TYPE_CHECKING
 
 from sundog import polling, runtime
 from sundog.control.audit_user_name import current_user_label
@@ -43,7 +43,7 @@ _SECOND_QUORUMS = {
 _OTHER_SECOND_QUORUM = msg("{voters} might form a quorum without the survivors.")
 
 
-def request_plan(session: ProcedureSession, dry_run: bool, lost: Optional[list[str]] = None) -> ForcePlan:
+def request_plan(session: ProcedureSession, dry_run: bool, lost: list[str] | None = None) -> ForcePlan:
     """Repeat the request until the survivors have listened for the other nodes long enough, and return the plan.
 
     `lost` lists the nodes that the operator has confirmed as lost.
@@ -171,7 +171,7 @@ def describe_result(plan: ForcePlan, leader: str) -> str:
     )
 
 
-def carry_out(session: ProcedureSession, lost: Optional[list[str]]) -> tuple[ForcePlan, str]:
+def carry_out(session: ProcedureSession, lost: list[str] | None) -> tuple[ForcePlan, str]:
     """Force quorum, unless other nodes are lost than the confirmed ones. Return the final plan and the new leader."""
     plan = request_plan(session, False, lost)
     session.facts["force"] = plan

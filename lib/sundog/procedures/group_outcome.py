@@ -5,7 +5,7 @@ The functions are pure: they compare the group's status before the request with 
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, NamedTuple, Optional
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from sundog.control._legacy_replies import cause_of
 from sundog.messages import join, msg
@@ -83,7 +83,7 @@ def is_online(entry: GroupStatus) -> bool:
     return entry["state"] == "online" and not has_lost_owner(entry) and not is_unconfirmed(entry)
 
 
-def find_outcome(goal: GroupGoal, now: Optional[GroupStatus]) -> Optional[GoalOutcome]:
+def find_outcome(goal: GroupGoal, now: GroupStatus | None) -> GoalOutcome | None:
     """Return the outcome of the request, or None while it is in progress."""
     if now is None:
         return GoalOutcome(False, msg("group {group} is not in the configuration any more", group=goal.group))
@@ -130,7 +130,7 @@ def _describe_started(group: str, now: GroupStatus) -> str:
     return msg("{text}, but unhealthy: {reason}", text=text, reason=describe_service_cause(now["service"]))
 
 
-def find_partial_start(goal: GroupGoal, now: Optional[GroupStatus]) -> Optional[GoalOutcome]:
+def find_partial_start(goal: GroupGoal, now: GroupStatus | None) -> GoalOutcome | None:
     """Return a failure if a resource has not started, else None.
 
     A resource that was already down in the running group does not fail a move or restart.
@@ -171,7 +171,7 @@ def _list_stopped(group: GroupStatus) -> set[str]:
     return stopped | {failed} if failed else stopped
 
 
-def fencing_failure(goal: GroupGoal, now: GroupStatus) -> Optional[GoalOutcome]:
+def fencing_failure(goal: GroupGoal, now: GroupStatus) -> GoalOutcome | None:
     """Return a failure if the group's owner is down and could not be fenced, else None.
 
     Such a group cannot start anywhere while the fence devices keep failing.
@@ -202,7 +202,7 @@ def significant_fields(entry: GroupStatus) -> tuple[Any, ...]:
     return tuple(entry.get(key) for key in ("state", "owner", "epoch", "wanted", "why", "since"))
 
 
-def has_progressed(before: Optional[GroupStatus], now: Optional[GroupStatus]) -> bool:
+def has_progressed(before: GroupStatus | None, now: GroupStatus | None) -> bool:
     """Return whether the group or its replica has changed. In a busy cluster, every status has new ages."""
     if before is None or now is None:
         return before is not now
@@ -226,7 +226,7 @@ def advise_after_aborted_stop(command: str) -> str:
     )
 
 
-def aborted_stop(goal: GroupGoal, now: Optional[GroupStatus]) -> Optional[GoalOutcome]:
+def aborted_stop(goal: GroupGoal, now: GroupStatus | None) -> GoalOutcome | None:
     """Return a failure if the group's stop was aborted, else None.
 
     The group may have had downtime: after a stop that fails halfway, the owner starts the stopped resources again.
@@ -270,7 +270,7 @@ def is_reached(goal: GroupGoal, now: GroupStatus) -> bool:
     return goal.request == "online" or bool(now["owner"] != goal.before["owner"])
 
 
-def awaits_replica_reports(entry: Optional[GroupStatus]) -> bool:
+def awaits_replica_reports(entry: GroupStatus | None) -> bool:
     """Return whether the group's source is about to be chosen, when all reports on its copies have arrived."""
     replica = entry.get("replica") if entry else None
     if not replica or replica["source"]:
@@ -282,7 +282,7 @@ def awaits_replica_reports(entry: Optional[GroupStatus]) -> bool:
     return "unknown" in states or states == ["foreign"]
 
 
-def placement_failure(explanation: GroupExplanation) -> Optional[GoalOutcome]:
+def placement_failure(explanation: GroupExplanation) -> GoalOutcome | None:
     """Return a failure, with the reason for each node, if no node can run an offline group. Otherwise return None."""
     candidates = explanation["candidates"]
     if explanation["state"] != "offline" or any(candidate["verdict"] in ("chosen", "fits") for candidate in candidates):

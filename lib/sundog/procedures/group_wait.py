@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import closing, nullcontext, suppress
-from typing import TYPE_CHECKING, Callable, Collection, Mapping, Optional, Protocol, Sequence
+from typing import TYPE_CHECKING, Protocol
 
 from sundog import runtime
 from sundog.control.client import Control, NoDaemon, ReplyStream
@@ -73,7 +74,7 @@ def await_outcomes(
     """
     clock = runtime.current()
     outcomes: dict[str, GoalOutcome] = {}
-    status: Optional[ClusterStatus] = None
+    status: ClusterStatus | None = None
     for goal in goals:
         # Groups that are already done share one status. Following each would fetch the whole status twice.
         status = status or session.control.status()
@@ -164,7 +165,7 @@ def follow_status(
         now = latest
 
 
-def describe_step(goal: GroupGoal, now: Optional[GroupStatus]) -> str:
+def describe_step(goal: GroupGoal, now: GroupStatus | None) -> str:
     """Describe the current step, for the progress line."""
     if now is None:
         return goal.group
@@ -180,12 +181,12 @@ def describe_step(goal: GroupGoal, now: Optional[GroupStatus]) -> str:
     )
 
 
-def find_group(status: ClusterStatus, goal: GroupGoal) -> Optional[GroupStatus]:
+def find_group(status: ClusterStatus, goal: GroupGoal) -> GroupStatus | None:
     entry = status["groups"].get(goal.group)
     return None if entry is None else with_owner(status, entry)
 
 
-def is_waiting_for_node(goal: GroupGoal, now: Optional[GroupStatus]) -> bool:
+def is_waiting_for_node(goal: GroupGoal, now: GroupStatus | None) -> bool:
     return goal.request != "offline" and now is not None and now["state"] == "offline"
 
 
@@ -226,7 +227,7 @@ def _describe_pending(statuses: Mapping[str, GroupStatus], groups: Collection[st
     ]
 
 
-def _find_starting(group: GroupStatus) -> Optional[ServiceStatus]:
+def _find_starting(group: GroupStatus) -> ServiceStatus | None:
     """Return the state of the group, or else of an application, that is starting. A failed neighbour would hide it."""
     services = [group["service"], *group.get("applications", {}).values()] if "service" in group else []
     return next((service for service in services if service["code"] in _STARTING), None)

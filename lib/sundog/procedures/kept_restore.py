@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Optional
+from typing import TYPE_CHECKING
 
 from sundog import runtime
 from sundog.control.audit_user_name import current_user_label
@@ -32,7 +32,7 @@ def describe_plan(group: str, plan: ReplicaRestoreReply) -> list[str]:
     return restore_plan_lines(group, plan, format_time=format_iso_time)
 
 
-def carry_out(session: ProcedureSession, group: str, plan: ReplicaRestoreReply, timeout_s: Optional[float]) -> str:
+def carry_out(session: ProcedureSession, group: str, plan: ReplicaRestoreReply, timeout_s: float | None) -> str:
     """Begin the restore, wait for it unless `timeout_s` is None, and return a summary. Raises Failed, TimedOut."""
     goal = GroupGoal("restart", group, plan["node"], session.control.status()["groups"][group])
     request = {"group": group, "name": plan["dataset"], "node": plan["node"], "plan": plan["plan"]}

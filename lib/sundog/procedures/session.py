@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from typing import (
     TYPE_CHECKING,
     Any,
     ClassVar,
-    Iterable,
-    Iterator,
     Protocol,
 )
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Optional
+from typing import TYPE_CHECKING
 
 from sundog import polling, runtime
 from sundog.control.audit_user_name import current_user_label
@@ -32,7 +32,7 @@ def _vote_fields(move_votes: bool) -> dict[str, bool]:
     return {"move_votes": True} if move_votes else {}  # a coordinator of an earlier release does not know the field
 
 
-def find_targets(plan: SitePlan) -> dict[str, Optional[str]]:
+def find_targets(plan: SitePlan) -> dict[str, str | None]:
     return {row["group"]: row["target"] for row in rows_with(plan, "move", "start")}
 
 

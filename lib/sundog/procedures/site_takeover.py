@@ -7,7 +7,7 @@ continues where an interrupted one has ended.
 from __future__ import annotations
 
 from contextlib import suppress
-from typing import TYPE_CHECKING, Optional
+from typing import TYPE_CHECKING
 
 from sundog import runtime
 from sundog.control.audit_user_name import current_user_label
@@ -32,7 +32,7 @@ _POLL_S = 0.5
 _RETRY_FOR_S = 20.0
 
 
-def prepare(session: ProcedureSession, site: str) -> tuple[SitePlan, Optional[ForcePlan]]:
+def prepare(session: ProcedureSession, site: str) -> tuple[SitePlan, ForcePlan | None]:
     """Return the plan for the groups, and the one for the quorum if that must be forced. Changes nothing."""
     plan = fetch_plan(session, site, "takeover")
     force = None
@@ -47,7 +47,7 @@ def prepare(session: ProcedureSession, site: str) -> tuple[SitePlan, Optional[Fo
     return plan, force if plan["needs_force"] else None
 
 
-def describe_risks(plan: SitePlan, force: Optional[ForcePlan]) -> list[str]:
+def describe_risks(plan: SitePlan, force: ForcePlan | None) -> list[str]:
     if force is not None:
         return [msg("The cluster has no quorum, so the takeover forces it."), *forced_quorum.describe_risks(force)]
     if not rows_with(plan, "start"):

@@ -1,7 +1,5 @@
 """The interface and the errors of a quorum device client. Calls block, so each client runs in its own thread."""
 
-from typing import Optional
-
 from sundog.core.messages.frames import Block
 from sundog.errors import SundogError
 
@@ -20,7 +18,7 @@ class QuorumDeviceClient:
     # The store ID in the device's last reply; empty before the first reply.
     store_id = ""
 
-    def exchange(self, block: Optional[Block]) -> tuple[Block, ...]:
+    def exchange(self, block: Block | None) -> tuple[Block, ...]:
         """Write `block` durably as this node's block, then return the newest block of every node. With None, only read.
 
         Raises SundogError: `QuorumDeviceFailed`, `QuorumDeviceRefused` or an error specific to the device. A failure is

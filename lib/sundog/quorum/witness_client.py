@@ -6,7 +6,6 @@ Calls block until the deadline of the exchange, so the client runs in its own th
 import hmac
 import socket
 import time
-from typing import Optional
 
 from sundog._cautions import costing_a_vote
 from sundog.core.ledger._features import Feature, supports
@@ -52,7 +51,7 @@ class WitnessClient(QuorumDeviceClient):
         self._block_key = b""  # signs the blocks; b"" if they are unsigned
         self._ledger_format = 0  # the newest among the blocks so far; a block with only a note has no ledger
         self.where = msg("witness {address} port {port}", address=address, port=port)
-        self._sock: Optional[socket.socket] = None
+        self._sock: socket.socket | None = None
         self._out: MessageSigner
         self._in: MessageSigner
         self._highest_number = 0  # the highest write number seen for this store ID
@@ -60,7 +59,7 @@ class WitnessClient(QuorumDeviceClient):
         self._retry_at = float("-inf")
         self._last_error: SundogError = QuorumDeviceFailed(self.where)
 
-    def exchange(self, block: Optional[Block]) -> tuple[Block, ...]:
+    def exchange(self, block: Block | None) -> tuple[Block, ...]:
         return self._exchange(block, 0)
 
     def clear(self) -> None:
@@ -82,7 +81,7 @@ class WitnessClient(QuorumDeviceClient):
                 ),
             )
 
-    def _exchange(self, block: Optional[Block], flag: int) -> tuple[Block, ...]:
+    def _exchange(self, block: Block | None, flag: int) -> tuple[Block, ...]:
         now = time.monotonic()
         if self._sock is None and now < self._retry_at:
             raise type(self._last_error)(self._last_error.what, self._last_error.remedy)

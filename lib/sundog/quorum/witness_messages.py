@@ -6,7 +6,7 @@ opaque bytes, so nodes of two versions can share a witness that knows neither fo
 """
 
 import struct
-from typing import Mapping, Optional
+from collections.abc import Mapping
 
 from sundog.messages import msg
 from sundog.net.tcp.witness_handshake import AuthenticationFailed
@@ -30,11 +30,11 @@ class WitnessState:
     blocks: Mapping[str, bytes]
 
 
-def encode_request(reached: int, block: Optional[bytes]) -> bytes:
+def encode_request(reached: int, block: bytes | None) -> bytes:
     return _REQUEST.pack(reached, block is not None) + (block or b"")
 
 
-def decode_request(text: bytes) -> tuple[int, Optional[bytes]]:
+def decode_request(text: bytes) -> tuple[int, bytes | None]:
     """Return (number, block) of a request. Raises `AuthenticationFailed`."""
     if len(text) < _REQUEST.size:
         raise AuthenticationFailed(msg("the request is too short"))

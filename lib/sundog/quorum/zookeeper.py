@@ -14,7 +14,7 @@ import hmac
 import json
 import time
 from dataclasses import replace
-from typing import Any, Optional
+from typing import Any
 
 from sundog.config.model import ZooKeeperHolder
 from sundog.core.ledger._features import Feature, supports
@@ -82,10 +82,10 @@ class ZooKeeperClient(QuorumDeviceClient):
         self._blocks_at = holder.path + "/blocks"
         self._client: Any = None  # the kazoo client of the last session
         self._is_path_verified = False  # whether this session has verified that the path is the cluster's
-        self._version: Optional[int] = None  # the znode version that `_blocks` reflects
+        self._version: int | None = None  # the znode version that `_blocks` reflects
         self._blocks: dict[str, Block] = {}
 
-    def exchange(self, block: Optional[Block]) -> tuple[Block, ...]:
+    def exchange(self, block: Block | None) -> tuple[Block, ...]:
         from kazoo.exceptions import BadVersionError, KazooException, NoAuthError, NoNodeError
         from kazoo.handlers.threading import KazooTimeoutError
 

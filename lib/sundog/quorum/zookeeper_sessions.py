@@ -14,7 +14,7 @@ import socket
 import ssl
 import threading
 import time
-from typing import Any, Optional
+from typing import Any
 
 from sundog.config.model import ZooKeeperHolder
 from sundog.errors import ConfigProblem
@@ -34,7 +34,7 @@ def load_auth_data(holder: ZooKeeperHolder) -> list[tuple[str, str]]:
     return [(SCHEME, f"{holder.user}:{read_password(holder.password_file)}")] if holder.user else []
 
 
-def load_tls_context(holder: ZooKeeperHolder) -> Optional[ssl.SSLContext]:
+def load_tls_context(holder: ZooKeeperHolder) -> ssl.SSLContext | None:
     """Return the TLS context, or None for unencrypted connections. Raises ConfigProblem."""
     if not holder.certificate:
         return None
@@ -128,7 +128,7 @@ class Ensemble:
         logging.getLogger("kazoo").addHandler(logging.NullHandler())
         self.holder = holder
         self.within_s = within_s
-        self.session: Optional[ZooKeeperSession] = None
+        self.session: ZooKeeperSession | None = None
         self._server_index = random.randrange(len(holder.servers))  # spreads the nodes over the servers
         self._failed_attempts = 0  # servers tried since the last one that answered
         # Set after a round in which every server failed.

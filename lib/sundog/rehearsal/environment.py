@@ -5,10 +5,11 @@ seconds.
 """
 
 import heapq
-from functools import lru_cache
+from collections.abc import Callable, Mapping, Sequence
+from functools import cache
 from itertools import count
 from random import Random
-from typing import Any, Callable, Mapping, Optional, Sequence
+from typing import Any
 
 from sundog._interfaces.fence_type import load_fence_type_or_defaults
 from sundog.config.fields import Cidr
@@ -113,7 +114,7 @@ class SimulatedEnvironment:
         ]
         return [name for name, net in self.networks.items() if any(_inside(address, net) for address in addresses)]
 
-    def fencing(self, asker: str, node: str) -> tuple[float, Optional[FenceLevel]]:
+    def fencing(self, asker: str, node: str) -> tuple[float, FenceLevel | None]:
         """Return how long fencing takes, and the level that succeeds, if any. Manual fencing is never confirmed."""
         levels = [
             level for level in self.cluster.fence.get(node, ()) if not load_fence_type_or_defaults(level.type).IS_MANUAL
@@ -148,7 +149,7 @@ def networks_of(cluster: Cluster) -> dict[str, str]:
     }
 
 
-@lru_cache(maxsize=None)
+@cache
 def _inside(address: str, subnets: tuple[str, ...]) -> bool:
     try:
         return heartbeat_links.is_in_subnets(address, subnets)

@@ -1,8 +1,9 @@
 """The faults that can occur in a configuration, and the order in which a rehearsal injects them."""
 
+from collections.abc import Iterator, Sequence
 from itertools import cycle
 from random import Random
-from typing import Iterator, NamedTuple, Sequence
+from typing import NamedTuple
 
 from sundog.config.model import Cluster, ZooKeeperHolder
 from sundog.messages import msg

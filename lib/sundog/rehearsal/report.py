@@ -1,8 +1,8 @@
 """Runs the simulations of a rehearsal, and summarises their results."""
 
 import time
+from collections.abc import Callable, Mapping, Sequence
 from random import Random
-from typing import Callable, Mapping, Optional, Sequence
 
 from sundog.config.load import parse
 from sundog.config.model import Cluster
@@ -26,7 +26,7 @@ class RehearsalTally:
         self._lost: dict[Texts, set[str]] = {}  # faults -> the groups that stayed down
         self._doubled: dict[Texts, set[str]] = {}
 
-    def add(self, faults: Sequence[Fault], away_s: Mapping[str, Optional[float]], doubled: set[str]) -> None:
+    def add(self, faults: Sequence[Fault], away_s: Mapping[str, float | None], doubled: set[str]) -> None:
         texts = tuple(sorted(fault.text for fault in faults))
         self.faults, self.trials = self.faults + len(faults), self.trials + 1
         if doubled:

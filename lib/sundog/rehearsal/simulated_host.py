@@ -1,6 +1,7 @@
 """A simulated host that runs the real core, carries out its effects, and reports when its groups serve clients."""
 
-from typing import Any, Callable, Mapping, Optional
+from collections.abc import Callable, Mapping
+from typing import Any
 
 from sundog._interfaces.fence_type import load_fence_type_or_defaults
 from sundog.core.group.service_verdict import assess_service
@@ -41,7 +42,7 @@ class RehearsalHost:
         self.name = name
         self._hosts = hosts
         self._serves = serves
-        self.node: Optional[Node] = None
+        self.node: Node | None = None
         self.online: set[str] = set()
         self.starting: dict[str, float] = {}  # group -> when it will be online
         self._orders: dict[str, object] = {}  # the latest operation for each active group
@@ -156,7 +157,7 @@ class RehearsalHost:
 
     # ---- votes and leases
 
-    def _send(self, to: str, body: Optional[Body]) -> None:
+    def _send(self, to: str, body: Body | None) -> None:
         for link in self.site.working_links(self.name, to) or self._find_indirect_path(to):
             heard = events.FrameReceived(link, self.name, self.name, self._incarnation, body)
             self.site.later(_FRAME_S, self._hosts[to].submit_event, heard)

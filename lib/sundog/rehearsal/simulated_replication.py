@@ -1,6 +1,6 @@
 """The replication service of a simulated host. A round succeeds at once if the standby's coordinator can be reached."""
 
-from typing import Callable
+from collections.abc import Callable
 
 from sundog.core.ledger.ledger import NEW_ENTRY
 from sundog.core.messages import events, replicas

@@ -2,8 +2,8 @@
 downtime.
 """
 
+from collections.abc import Mapping, Sequence
 from random import Random
-from typing import Mapping, Optional, Sequence
 
 from sundog.config.model import Cluster
 from sundog.core.messages.events import Requested
@@ -37,7 +37,7 @@ class SimulationRun:
         self._downtime_s = dict.fromkeys(cluster.groups, 0.0)
         self.doubled: set[str] = set()
 
-    def play(self, faults: Sequence[Fault]) -> dict[str, Optional[float]]:
+    def play(self, faults: Sequence[Fault]) -> dict[str, float | None]:
         """Inject the faults. Return the downtime in seconds of each group that ran before, or None if it
         stayed down.
         """
@@ -51,7 +51,7 @@ class SimulationRun:
         while site.now < _LONGEST_S and not self._is_decided():
             site.run(self._timeout_s / 2)
         back_at = self._starting()
-        downtime_s: dict[str, Optional[float]] = {}
+        downtime_s: dict[str, float | None] = {}
         for name in ran:
             if name not in self._lost_at:
                 downtime_s[name] = self._downtime_s[name]

@@ -2,7 +2,6 @@
 
 import math
 import time
-from typing import Optional
 
 from sundog.replicad.faults import EXPECTED_ERRORS, FaultLog, classify_error
 from sundog.replication._pool_identity import record_imported_pool
@@ -21,10 +20,10 @@ class PoolRecorder:
         self._directory = directory
         self._node = node
         self._log = FaultLog(f"recording the GUID of pool {pool}")
-        self._dataset_guids: Optional[list[int]] = None
+        self._dataset_guids: list[int] | None = None
         self._due_at = -math.inf
 
-    def note_reading(self, view: Optional[PoolView]) -> None:
+    def note_reading(self, view: PoolView | None) -> None:
         """Record another pool before it receives a round. `view` is None if the reading has failed."""
         guids = None
         if view is not None:

@@ -2,8 +2,8 @@
 
 import os
 import threading
+from collections.abc import Callable
 from dataclasses import replace
-from typing import Callable, Optional
 
 from sundog.errors import NoThread
 from sundog.failfast.server import now
@@ -79,7 +79,7 @@ def start_thread(work: Callable[[], object]) -> threading.Thread:
 class DatasetCopy:
     """This host's copy of one dataset. Jobs on it must not overlap, so each holds `lock`, also to call the methods."""
 
-    def __init__(self, context: ServiceContext, dataset: str, recorder: Optional[PoolRecorder] = None) -> None:
+    def __init__(self, context: ServiceContext, dataset: str, recorder: PoolRecorder | None = None) -> None:
         self.dataset = dataset
         self.lock = threading.Lock()
         self.guard = ReceiveGuard(dataset, context.settings.directory)
@@ -112,7 +112,7 @@ class DatasetCopy:
             raise FaultError(fault) from None
         return view
 
-    def _record_pool(self, view: Optional[PoolView]) -> None:
+    def _record_pool(self, view: PoolView | None) -> None:
         if self._recorder is not None and not self.is_shared:
             self._recorder.note_reading(view)
 
@@ -186,7 +186,7 @@ class DatasetCopy:
             )
             raise FaultError(ReplicationFault(FaultCode.NO_POOL, detail, remedy))
 
-    def note_view(self, view: PoolView, completed: Optional[Round] = None) -> None:
+    def note_view(self, view: PoolView, completed: Round | None = None) -> None:
         """Update `report`. `completed` is a round that was recorded after `view` was read. Raises PlanRefused."""
         summary = describe_copy(view)
         latest = completed or summary.round

@@ -3,7 +3,7 @@
 import contextlib
 import json
 import time
-from typing import NoReturn, Optional
+from typing import NoReturn
 
 from sundog.control.connection import Connection, ConnectionClosed
 from sundog.replicad.faults import log_line
@@ -48,7 +48,7 @@ def _hear_duties(connection: Connection) -> DutyList:
 
 def send_reports(service: ReplicationService, path: str) -> NoReturn:
     """Each report is complete, so one that fails is not sent again."""
-    connection: Optional[Connection] = None
+    connection: Connection | None = None
     while True:
         service.report_wanted.wait(REPORT_INTERVAL_S)
         service.report_wanted.clear()

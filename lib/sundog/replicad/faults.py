@@ -1,7 +1,7 @@
 """Turns the errors of replication into the faults that the service reports, and logs them."""
 
 import threading
-from typing import Optional, Sequence
+from collections.abc import Sequence
 
 from sundog.errors import SundogError
 from sundog.messages import msg, text_of
@@ -135,10 +135,10 @@ class FaultLog:
 
     def __init__(self, subject: str) -> None:
         self._subject = subject
-        self._code: Optional[FaultCode] = None
+        self._code: FaultCode | None = None
         self._lock = threading.Lock()
 
-    def note(self, fault: Optional[ReplicationFault]) -> None:
+    def note(self, fault: ReplicationFault | None) -> None:
         with self._lock:
             previous, self._code = self._code, None if fault is None else fault.code
         if fault is not None and fault.code is not previous:

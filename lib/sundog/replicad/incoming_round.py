@@ -4,8 +4,8 @@ import contextlib
 import itertools
 import threading
 from collections import deque
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
-from typing import Callable, Iterator, Optional, Sequence
 
 from sundog.replicad.context import DatasetCopy, ServiceContext, start_thread
 from sundog.replicad.faults import EXPECTED_ERRORS, FaultError, log_line, old_copy_fault, property_fault
@@ -64,7 +64,7 @@ class IncomingRound:
         self._changed = threading.Condition()  # protects the rest
         self._channels: set[PeerChannel] = set()  # one for each running receive
         self._workers = 0
-        self._error: Optional[Exception] = None
+        self._error: Exception | None = None
 
     def apply(self) -> Sequence[PlanStep]:
         """Return when the round is durable, with the steps that clean up after it. Raises one of EXPECTED_ERRORS."""

@@ -9,7 +9,7 @@ import resource
 import sys
 import threading
 import time
-from typing import NoReturn, Optional
+from typing import NoReturn
 
 from sundog import _incident_imports
 from sundog.errors import SundogError
@@ -50,7 +50,7 @@ DESCRIPTORS = 8192
 FAILURE_DELAY_S = 10.0
 
 
-def main(arguments: Optional[list[str]] = None) -> int:
+def main(arguments: list[str] | None = None) -> int:
     given = sys.argv[1:] if arguments is None else arguments
     if "-h" in given or "--help" in given:
         sys.stdout.write(HELP)

@@ -1,7 +1,5 @@
 """Notices the changes that an operator makes to the source's tree after the final round of a stopped group."""
 
-from typing import Optional
-
 from sundog.replication.model import Dataset, PoolView
 from sundog.replication.planning.anchor import has_lost_anchor
 from sundog.replication.planning.copies import latest_round_snapshot
@@ -14,7 +12,7 @@ class OfflineChanges:
 
     def __init__(self) -> None:
         self.count = 0
-        self._state: Optional[dict[str, object]] = None
+        self._state: dict[str, object] | None = None
 
     @property
     def is_watching(self) -> bool:

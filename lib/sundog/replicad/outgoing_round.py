@@ -1,7 +1,6 @@
 """Serves the streams of a round that the source has offered to one standby."""
 
 import threading
-from typing import Optional
 
 from sundog.messages import msg
 from sundog.replicad.context import ServiceContext
@@ -28,7 +27,7 @@ class OutgoingRound:
         standby: str,
         manifest: Manifest,
         limiter: StreamRateLimiter,
-        interrupted: Optional[FullCopyProgress],
+        interrupted: FullCopyProgress | None,
     ) -> None:
         self.manifest = manifest
         self.sent = 0
@@ -44,7 +43,7 @@ class OutgoingRound:
         self._full_trees: dict[str, int] = {}  # the datasets that are copied in full, and the space that each uses
 
     @property
-    def full_copy(self) -> Optional[FullCopyProgress]:
+    def full_copy(self) -> FullCopyProgress | None:
         sizes = list(self._full_trees.values())
         sent = self._sent_before + self.sent
         return FullCopyProgress(sent, max(sum(sizes), sent)) if sizes else None

@@ -9,7 +9,6 @@ Readers ignore unknown fields, because nodes are upgraded one at a time.
 """
 
 import enum
-from typing import Optional
 
 from sundog.json_types import Plain
 from sundog.messages import msg
@@ -47,8 +46,8 @@ class WantedStream:
 
     round: int
     guid: int
-    base: Optional[int] = None
-    resume_token: Optional[str] = None
+    base: int | None = None
+    resume_token: str | None = None
 
 
 @dataclass(frozen=True)
@@ -56,7 +55,7 @@ class ServiceRequest:
     operation: PeerOperation
     replica: ReplicaAddressing
     manifest: str = ""  # for ROUND, VERIFY and DROP
-    stream: Optional[WantedStream] = None
+    stream: WantedStream | None = None
     kept: tuple[str, ...] = ()  # for DROP: the kept datasets that go too
     # `holds` and `inherited_holds` belong to the manifest, but earlier releases would refuse a manifest with them.
     holds: tuple[UserHold, ...] = ()
@@ -65,14 +64,14 @@ class ServiceRequest:
 
 @dataclass(frozen=True)
 class ServiceReply:
-    fault: Optional[ReplicationFault] = None
+    fault: ReplicationFault | None = None
     zfs_failure: str = ""
     round: int = 0  # INVENTORY: the standby's last complete round
     needed: tuple[
         int, ...
     ] = ()  # INVENTORY: the GUIDs that the standby would go on from; ROUND: those of its kept data
     differences: tuple[str, ...] = ()  # VERIFY
-    position: Optional[TimelineEnd] = None  # INVENTORY: of `round`
+    position: TimelineEnd | None = None  # INVENTORY: of `round`
 
 
 def address_replica(duties: DutyList, duty: Duty, standby: str) -> ReplicaAddressing:

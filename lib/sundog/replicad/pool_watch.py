@@ -4,8 +4,8 @@ It takes no lock of the copy, because the job that holds it may wait for the poo
 """
 
 import threading
+from collections.abc import Callable
 from dataclasses import replace
-from typing import Callable, Optional
 
 from sundog.errors import SundogError
 from sundog.failfast.server import now
@@ -26,9 +26,7 @@ _LONGEST_PAUSE_S = 5.0
 class PoolWatch:
     """`next_round_at` returns when a round is due for the least lagging standby, or None if this node sends none."""
 
-    def __init__(
-        self, context: ServiceContext, copy: DatasetCopy, next_round_at: Callable[[], Optional[float]]
-    ) -> None:
+    def __init__(self, context: ServiceContext, copy: DatasetCopy, next_round_at: Callable[[], float | None]) -> None:
         self._context = context
         self._copy = copy
         self._pool = pool_of(copy.dataset)

@@ -3,7 +3,7 @@
 import contextlib
 import threading
 import time
-from typing import Callable, Optional, Sequence, Union
+from collections.abc import Callable, Sequence
 
 from sundog.replicad.context import DatasetCopy, ServiceContext, is_same_assignment, start_thread
 from sundog.replicad.faults import EXPECTED_ERRORS, FaultError, FaultLog, classify_error
@@ -23,7 +23,7 @@ UNDECIDED_INTERVAL_S = 1.0
 NO_POOL_INTERVALS_S = (1.0, 2.0, 5.0, 10.0, 30.0)
 _GUARD_RETRY_S = 0.2
 
-ActiveRole = Union[SourceRole, StandbyRole]
+ActiveRole = SourceRole | StandbyRole
 
 
 class ReplicaWorker:
@@ -45,17 +45,17 @@ class ReplicaWorker:
         self._read_at = float("-inf")
         self._wakeup = threading.Event()
         self._changed = threading.Condition()  # protects the rest
-        self._wanted: Optional[Duty] = duty  # None once the worker is stopped
-        self._in_effect: Optional[Duty] = None
-        self._role: Optional[ActiveRole] = None
+        self._wanted: Duty | None = duty  # None once the worker is stopped
+        self._in_effect: Duty | None = None
+        self._role: ActiveRole | None = None
         self._pause_number = 0  # grows with each duty that allows new holds
-        self._released_pause: Optional[int] = None
-        self._release_fault: Optional[ReplicationFault] = None
+        self._released_pause: int | None = None
+        self._release_fault: ReplicationFault | None = None
         self._pool_watch = PoolWatch(context, copy, self._next_round_at)
         start_thread(self._pool_watch.run)
         start_thread(self._run_on_shared_pool if copy.is_shared else self._run)
 
-    def assign(self, duty: Optional[Duty]) -> None:
+    def assign(self, duty: Duty | None) -> None:
         """Change the duty, or stop the worker. Transfers that the new duty forbids are cancelled at once."""
         with self._changed:
             previous, self._wanted = self._wanted, duty
@@ -70,7 +70,7 @@ class ReplicaWorker:
             self._pool_watch.stop()
         self._wakeup.set()
 
-    def _next_round_at(self) -> Optional[float]:
+    def _next_round_at(self) -> float | None:
         with self._changed:
             duty = self._wanted
             if duty is None or not duty.active or duty.paused:
@@ -84,7 +84,7 @@ class ReplicaWorker:
             return self._role.standbys if isinstance(self._role, SourceRole) else self._known
 
     @property
-    def report(self) -> Optional[ReplicaReport]:
+    def report(self) -> ReplicaReport | None:
         """Return None until a duty is in effect. This never waits for ZFS."""
         with self._changed:
             duty = self._in_effect
@@ -110,7 +110,7 @@ class ReplicaWorker:
         )
         return self._pool_watch.add_findings(report)
 
-    def await_role(self, is_expected: Callable[[Duty], bool], within_s: float) -> Optional[ActiveRole]:
+    def await_role(self, is_expected: Callable[[Duty], bool], within_s: float) -> ActiveRole | None:
         """Return the role once its duty is the expected one. Two nodes learn of a change at slightly different
         times.
         """

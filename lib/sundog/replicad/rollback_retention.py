@@ -1,8 +1,8 @@
 """Retains what a rollback of the configuration needs after a replica or a standby was removed, and ends that."""
 
 import time
+from collections.abc import Collection
 from dataclasses import replace
-from typing import Collection
 
 from sundog.replication.duties import RETENTION_S, ReleaseStage
 from sundog.replication.execution import confirm_writes, read_view, run_job

@@ -4,7 +4,6 @@ import contextlib
 import os
 import threading
 from dataclasses import replace
-from typing import Optional
 
 from sundog import directories
 from sundog.messages import msg
@@ -80,7 +79,7 @@ class ReplicationService:
         self._unbound: dict[Endpoint, str] = {}
         self._copies: dict[str, DatasetCopy] = {}  # by dataset
         self._workers: dict[str, ReplicaWorker] = {}  # by group
-        self._results: dict[str, Optional[TaskResult]] = {}  # by task; None while it runs
+        self._results: dict[str, TaskResult | None] = {}  # by task; None while it runs
 
     def assign(self, duties: DutyList) -> None:
         with self._lock:
@@ -126,7 +125,7 @@ class ReplicationService:
             lossy = tuple(sorted(self._context.channels.paths.lossy))
             return ServiceReport(tuple(filter(None, replicas)), tuple(filter(None, self._results.values())), lossy)
 
-    def _report_on(self, duty: Duty) -> Optional[ReplicaReport]:
+    def _report_on(self, duty: Duty) -> ReplicaReport | None:
         report = self._workers[duty.group].report
         endpoints = [(address, duty.port) for address in duty.addresses]
         if report is None or report.copy.fault or not endpoints or any(each not in self._unbound for each in endpoints):
@@ -262,7 +261,7 @@ class ReplicationService:
             return advance_release(self._context.zfs, copy.dataset, stage, replicas)
 
     def _carry_out(
-        self, task: ReplicaTask, copy: DatasetCopy, duty: Optional[Duty], worker: Optional[ReplicaWorker]
+        self, task: ReplicaTask, copy: DatasetCopy, duty: Duty | None, worker: ReplicaWorker | None
     ) -> tuple[TaskOutcome, ...]:
         node = self._context.duties.node
         is_source = duty is not None and duty.role is ReplicaRole.SOURCE

@@ -3,7 +3,7 @@
 import contextlib
 import threading
 import time
-from typing import Callable, Optional, Sequence
+from collections.abc import Callable, Sequence
 
 from sundog.messages import msg
 from sundog.replicad.context import DatasetCopy, ServiceContext, start_thread
@@ -85,7 +85,7 @@ class SourceRole:
         return any(sender.is_sending for sender in self._senders.values())
 
     @property
-    def final(self) -> Optional[FinalResult]:
+    def final(self) -> FinalResult | None:
         request = self.rounds.duty.final
         if request is None:
             return None

@@ -6,8 +6,9 @@ A snapshot is taken only when a standby is ready for it, so an absent standby ca
 import hashlib
 import threading
 import time
+from collections.abc import Collection
 from dataclasses import replace
-from typing import Collection, NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog.failfast.server import now
 from sundog.messages import msg
@@ -59,12 +60,12 @@ class SourceRounds:
         self._copy = copy
         self._stopped = stopped
         self._reserve = SpaceReserve(context.zfs, copy.dataset)
-        self.view: Optional[PoolView] = None  # None if it must be read again
-        self._needs: Optional[SnapshotNeeds] = None
+        self.view: PoolView | None = None  # None if it must be read again
+        self._needs: SnapshotNeeds | None = None
         self._standby_rounds: dict[str, BranchPoint] = {}  # the last complete round of each
         self._included_changes = 0  # in the latest final round
         self._token = 0  # of the latest round
-        self._taken_at: Optional[float] = None
+        self._taken_at: float | None = None
         self._final_token = ""
         self._is_pruned = False
         self._has_room_for_kept_bases = True
@@ -303,7 +304,7 @@ def _is_unchanged_since(dataset: Dataset, snapshot: str) -> bool:
     return not dataset.written and [each.name for each in dataset.snapshots[-1:]] == [snapshot]
 
 
-def count_bytes_behind(view: Optional[PoolView], acknowledged: Optional[Manifest]) -> Optional[int]:
+def count_bytes_behind(view: PoolView | None, acknowledged: Manifest | None) -> int | None:
     """Return how much has been written since a round, if ZFS tells."""
     if view is None or acknowledged is None or any(each.written is None for each in view.live.datasets):
         return None

@@ -3,8 +3,8 @@
 import contextlib
 import threading
 import time
+from collections.abc import Callable, Sequence
 from dataclasses import replace
-from typing import Callable, Optional, Sequence
 
 from sundog.messages import msg
 from sundog.replicad.context import DatasetCopy, ServiceContext, start_thread
@@ -57,7 +57,7 @@ class StandbyRole:
         self._duty = duty
         self._is_stopped = False
         self._lock = threading.Lock()
-        self._job: Optional[_StandbyJob] = None
+        self._job: _StandbyJob | None = None
         self.served_at = float("-inf")
 
     def stop(self) -> None:

@@ -1,8 +1,8 @@
 """The thread on a source that keeps one standby up to date. A slow or absent standby delays no other."""
 
 import threading
+from collections.abc import Callable
 from dataclasses import replace
-from typing import Callable, Optional
 
 from sundog.failfast.server import now
 from sundog.messages import join, msg
@@ -69,7 +69,7 @@ class StandbySender:
         self.is_given_up = False
         self.is_source_full = False  # the cause of the last failure
         self.is_sending = False  # ZFS holds a snapshot while it is sent
-        self.outgoing: Optional[OutgoingRound] = None
+        self.outgoing: OutgoingRound | None = None
         #: The token of the last final request that was tried, and the outcome.
         self.final: tuple[str, TaskOutcome] = ("", TaskOutcome(peer.node))
         self._context = context
@@ -80,9 +80,9 @@ class StandbySender:
         self._addressing = address_replica(context.duties, rounds.duty, peer.node)
         self._log = FaultLog(f"replication of {rounds.duty.dataset} to {peer.node}")
         self._report = StandbyReport(peer.node, known.round, known.taken_at, known.epoch)
-        self._acknowledged: Optional[OfferedRound] = None
-        self._unacknowledged: Optional[Manifest] = None
-        self._interrupted: Optional[FullCopyProgress] = None
+        self._acknowledged: OfferedRound | None = None
+        self._unacknowledged: Manifest | None = None
+        self._interrupted: FullCopyProgress | None = None
         self._recopied = ""  # in the last attempt
         self._standby_round = 0  # as in its inventory
         self._has_inventory = False
@@ -91,7 +91,7 @@ class StandbySender:
         self._changed = threading.Condition()  # protects the rest
         self._is_stopped = False
         self._tasks: list[SenderTask] = []
-        self._channel: Optional[PeerChannel] = None
+        self._channel: PeerChannel | None = None
 
     @property
     def report(self) -> StandbyReport:
@@ -335,7 +335,7 @@ class StandbySender:
         return self._acknowledged.manifest
 
     def _call(
-        self, operation: PeerOperation, manifest: Optional[Manifest] = None, kept: tuple[str, ...] = ()
+        self, operation: PeerOperation, manifest: Manifest | None = None, kept: tuple[str, ...] = ()
     ) -> ServiceReply:
         request = ServiceRequest(operation, self._addressing, kept=kept)
         if manifest is not None:

@@ -1,6 +1,6 @@
 """Compares a standby's pool with the source's manifest of the round that both have. Pure."""
 
-from typing import Container, Iterator, Mapping
+from collections.abc import Container, Iterator, Mapping
 
 from sundog._cautions import interrupting_users
 from sundog.messages import join, msg, msg_in

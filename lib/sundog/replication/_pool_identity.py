@@ -6,7 +6,7 @@ record. Without a record, as on a reinstalled host, the name alone must identify
 """
 
 import os
-from typing import Sequence
+from collections.abc import Sequence
 
 from sundog import directories
 from sundog.atomic_files import write_atomically

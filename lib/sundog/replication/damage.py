@@ -1,7 +1,7 @@
 """Recognises a standby's copy with data errors, and words the advice for a copy that must be replaced."""
 
 import zlib
-from typing import Sequence
+from collections.abc import Sequence
 
 from sundog.replication._store_properties import ACCEPT_DAMAGE_PROPERTY, HEAD_PROPERTY, is_standby_head
 from sundog.replication.store import store_name

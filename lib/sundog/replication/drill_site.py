@@ -9,7 +9,7 @@ import signal
 import threading
 import time
 import zlib
-from typing import Iterator, Sequence
+from collections.abc import Iterator, Sequence
 
 from sundog import directories, polling
 from sundog.errors import SundogError

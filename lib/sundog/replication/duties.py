@@ -11,8 +11,9 @@ one after the other.
 import dataclasses
 from dataclasses import field
 from enum import Enum
-from functools import lru_cache
-from typing import Any, Optional, TypeVar, Union, get_args, get_origin, get_type_hints
+from functools import cache
+from types import UnionType
+from typing import Any, Union, get_args, get_origin, get_type_hints
 
 from sundog.message_codec import attach, restore
 from sundog.messages import msg
@@ -21,8 +22,6 @@ from sundog.records import dataclass
 SERVICE_FMRI = "svc:/system/sundog/replication:default"
 #: How long snapshots and records are retained after a replica or a standby has left the configuration.
 RETENTION_S = 24 * 3600.0
-
-Message = TypeVar("Message")
 
 
 class ReplicaRole(str, Enum):
@@ -81,7 +80,7 @@ class Duty:
     max_loss_s: float = 0.0
     limit: int = 0  # bytes a second; 0 for no limit
     active: bool = False  # the dataset is in use here, so rounds follow the schedule
-    final: Optional[FinalRequest] = None
+    final: FinalRequest | None = None
     paused: bool = False  # no scheduled rounds; a final round and a SYNC task are still carried out
     paces: tuple[StandbyPace, ...] = ()  # of the standbys to which `every_s` and `limit` do not apply
 
@@ -117,7 +116,7 @@ class ReplicaTask:
     nodes: tuple[str, ...] = ()
     name: str = ""
     kept: tuple[str, ...] = ()
-    stage: Optional[ReleaseStage] = None  # a coordinator of 0.2.0 names none, and means BEGIN and then END
+    stage: ReleaseStage | None = None  # a coordinator of 0.2.0 names none, and means BEGIN and then END
 
 
 @dataclass(frozen=True)
@@ -173,9 +172,9 @@ class KeptDataset:
     """Data that was set aside in place of being overwritten. Only an operator discards it."""
 
     name: str
-    used: Optional[int] = None  # bytes
-    created: Optional[int] = None  # seconds since 1970
-    diverged: Optional[int] = None  # the time of the last snapshot that it shares with the replica
+    used: int | None = None  # bytes
+    created: int | None = None  # seconds since 1970
+    diverged: int | None = None  # the time of the last snapshot that it shares with the replica
     guid: int = 0
 
 
@@ -196,11 +195,11 @@ class CopyReport:
     ancestors: tuple[int, ...] = ()  # earlier rounds that this copy descends from, newest first
     was_source: bool = False  # the copy was last used as the source, so it may have writes beyond `round`
     kept: tuple[KeptDataset, ...] = ()
-    fault: Optional[ReplicationFault] = None
+    fault: ReplicationFault | None = None
     created: int = 0  # when `round` was taken, in seconds since 1970; 0 if unknown
     # Just before the pool was read, on the clock of `StandbyReport.taken_at`; None if unknown.
-    read_at: Optional[float] = field(default=None, compare=False)
-    skipped_properties: Optional[ReplicationFault] = None  # what the last round could not set; it is complete anyway
+    read_at: float | None = field(default=None, compare=False)
+    skipped_properties: ReplicationFault | None = None  # what the last round could not set; it is complete anyway
     history: tuple[TimelineEnd, ...] = ()  # newest first
     started_txg: int = 0  # of a source: its latest round when the group last started on it
     started: int = 0  # of a source: the time of that start, in seconds since 1970; 0 if unknown
@@ -209,7 +208,7 @@ class CopyReport:
 @dataclass(frozen=True)
 class FullCopyProgress:
     sent: int  # bytes
-    total: Optional[int] = None  # estimated
+    total: int | None = None  # estimated
 
 
 @dataclass(frozen=True)
@@ -222,11 +221,11 @@ class StandbyReport:
 
     node: str
     round: int = 0
-    taken_at: Optional[float] = None
+    taken_at: float | None = None
     epoch: int = 0
-    bytes_behind: Optional[int] = None
-    full_copy: Optional[FullCopyProgress] = None
-    fault: Optional[ReplicationFault] = None
+    bytes_behind: int | None = None
+    full_copy: FullCopyProgress | None = None
+    fault: ReplicationFault | None = None
     suspended_s: float = 0.0  # the source's pool has been suspended for at least this long since `taken_at`
     is_outdated: bool = False  # the tree of the stopped group has changed since this standby's final round
     recopied: str = ""  # a dataset that the standby has had, and that the present or last round sends in full
@@ -239,7 +238,7 @@ class FinalResult:
     token: str
     round: int = 0
     nodes: tuple[str, ...] = ()
-    fault: Optional[ReplicationFault] = None
+    fault: ReplicationFault | None = None
 
 
 @dataclass(frozen=True)
@@ -255,10 +254,10 @@ class ReplicaReport:
     epoch: int
     copy: CopyReport = CopyReport()
     standbys: tuple[StandbyReport, ...] = ()
-    final: Optional[FinalResult] = None
+    final: FinalResult | None = None
     is_suspended: bool = False  # this node's pool
     may_hold: bool = False  # false once a pause is in effect, its holds are released, and no round is being sent
-    release_fault: Optional[ReplicationFault] = None  # why the holds could not be released for a pause
+    release_fault: ReplicationFault | None = None  # why the holds could not be released for a pause
 
 
 @dataclass(frozen=True)
@@ -266,7 +265,7 @@ class TaskOutcome:
     """The outcome of a task for one node. It has succeeded if there is no fault."""
 
     node: str
-    fault: Optional[ReplicationFault] = None
+    fault: ReplicationFault | None = None
     round: int = 0
     differences: tuple[str, ...] = ()
     compared: str = ""  # of a verification: what it has compared, and what not; only displayed
@@ -304,19 +303,19 @@ def _encode(message: Any) -> Any:
     return message
 
 
-def decode_message(message_class: type[Message], plain: Any) -> Message:
+def decode_message[Message](message_class: type[Message], plain: Any) -> Message:
     """Reverse `encode_message`. Raise ValueError, which names the field, if `plain` is malformed."""
     message: Message = _decode(message_class, restore(plain), message_class.__name__)
     return message
 
 
-@lru_cache(maxsize=None)
+@cache
 def _field_types(message_class: type) -> dict[str, Any]:
     return get_type_hints(message_class)
 
 
 def _decode(kind: Any, plain: Any, where: str) -> Any:
-    if get_origin(kind) is Union:
+    if get_origin(kind) in (Union, UnionType):
         return None if plain is None else _decode(get_args(kind)[0], plain, where)
     if get_origin(kind) is tuple:
         if not isinstance(plain, list):

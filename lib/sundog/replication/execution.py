@@ -1,9 +1,9 @@
 """Carries out the planner's steps with a ZFS adapter."""
 
 import os
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from itertools import takewhile
-from typing import Callable, Optional, Sequence
 
 from sundog.errors import SundogError
 from sundog.messages import msg
@@ -104,7 +104,7 @@ def plan_around_clones(zfs: Zfs, view: PoolView, plan_stage: Callable[[PoolView]
     return plan if completed is view else plan_stage(completed)
 
 
-def run_job(zfs: Zfs, dataset: str, plan_stage: Callable[[PoolView], Plan], view: Optional[PoolView] = None) -> None:
+def run_job(zfs: Zfs, dataset: str, plan_stage: Callable[[PoolView], Plan], view: PoolView | None = None) -> None:
     """Plan and run the stages of a job that receives nothing. Raises PlanRefused, ZfsError, JobDoesNotEnd.
 
     `view` is the copy's present state, if the caller has just read it.
@@ -185,7 +185,7 @@ class StepRunner:
 
     def __init__(self, zfs: Zfs) -> None:
         self._zfs = zfs
-        self._rename: Optional[Callable[[str, str], None]] = None
+        self._rename: Callable[[str, str], None] | None = None
 
     def run(self, step: PlanStep) -> None:
         if isinstance(step, model.Rename):

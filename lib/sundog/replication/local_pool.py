@@ -3,7 +3,7 @@
 The host does not import such a pool at boot, because it would mount a standby's copy.
 """
 
-from typing import Collection, Optional
+from collections.abc import Collection
 
 from sundog.errors import SundogError
 from sundog.replication.damage import record_old_errors
@@ -30,7 +30,7 @@ def has_other_hostid(error: Exception) -> bool:
     return isinstance(error, zpool.PoolInUse)
 
 
-def is_pool_suspended(pool: str) -> Optional[bool]:
+def is_pool_suspended(pool: str) -> bool | None:
     """Return whether the kernel has suspended the pool, or None if it does not answer. Raises CommandNotRun."""
     return zpool.is_io_suspended(run, pool)
 

@@ -7,9 +7,10 @@ planning/__init__.py lists the planning functions, and docs/developer/replicatio
 from __future__ import annotations
 
 import enum
+from collections.abc import Mapping
 from dataclasses import field
 from functools import cached_property
-from typing import Mapping, NamedTuple, Optional, Union
+from typing import NamedTuple
 
 from sundog.errors import SundogError
 from sundog.records import dataclass
@@ -26,7 +27,7 @@ class Snapshot(NamedTuple):
     name: str  # the part after the @
     guid: int
     createtxg: int = 0
-    written: Optional[int] = None  # None where ZFS lacks the property
+    written: int | None = None  # None where ZFS lacks the property
     holds: int = 0  # the property userrefs
     created: int = 0  # seconds since 1970; only for display
     clones: tuple[str, ...] = ()  # empty where ZFS lacks the property
@@ -51,11 +52,11 @@ class Dataset:
     snapshots: tuple[Snapshot, ...] = ()
     properties: Mapping[str, str] = field(default_factory=dict)
     is_volume: bool = False
-    origin: Optional[str] = None
-    written: Optional[int] = None  # since the latest snapshot; None where ZFS lacks the property
+    origin: str | None = None
+    written: int | None = None  # since the latest snapshot; None where ZFS lacks the property
     is_mounted: bool = False
-    encryption_root: Optional[str] = None
-    partial: Optional[PartialReceive] = None
+    encryption_root: str | None = None
+    partial: PartialReceive | None = None
     guid: int = 0  # of the dataset itself; a rename, a rollback and a promotion keep it
     unknown_properties: frozenset[str] = frozenset()  # a mount option hides them; see zfs/hidden_properties.py
 
@@ -112,7 +113,7 @@ class ManifestDataset:
     name: str
     snapshots: tuple[ManifestSnapshot, ...]
     properties: Mapping[str, str] = field(default_factory=dict)
-    origin: Optional[int] = None  # a GUID
+    origin: int | None = None  # a GUID
     is_volume: bool = False
     is_encrypted: bool = False
 
@@ -156,9 +157,9 @@ class ReceiveSnapshot:
 
     snapshot: str
     guid: int
-    base_guid: Optional[int]
-    origin: Optional[str] = None
-    resume_token: Optional[str] = None
+    base_guid: int | None
+    origin: str | None = None
+    resume_token: str | None = None
 
     @property
     def dataset(self) -> str:
@@ -256,23 +257,23 @@ class ReleaseSnapshots:
     tag: str = HOLD_TAG
 
 
-PlanStep = Union[
-    CreateStore,
-    TakeSnapshot,
-    ReceiveSnapshot,
-    AbortReceive,
-    RollBack,
-    CloneSnapshot,
-    PromoteClone,
-    Rename,
-    SetProperties,
-    ClearProperty,
-    UnmountDataset,
-    DestroySnapshots,
-    DestroyDataset,
-    HoldSnapshots,
-    ReleaseSnapshots,
-]
+PlanStep = (
+    CreateStore
+    | TakeSnapshot
+    | ReceiveSnapshot
+    | AbortReceive
+    | RollBack
+    | CloneSnapshot
+    | PromoteClone
+    | Rename
+    | SetProperties
+    | ClearProperty
+    | UnmountDataset
+    | DestroySnapshots
+    | DestroyDataset
+    | HoldSnapshots
+    | ReleaseSnapshots
+)
 
 
 @dataclass(frozen=True)
@@ -323,7 +324,7 @@ class CopySummary:
     exists: bool
     is_managed: bool
     is_source: bool = False
-    round: Optional[Round] = None
+    round: Round | None = None
     created: int = 0
     kept: tuple[str, ...] = ()
 

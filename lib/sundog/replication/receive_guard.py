@@ -15,7 +15,7 @@ import contextlib
 import os
 import signal
 import time
-from typing import Iterator, Optional
+from collections.abc import Iterator
 
 from sundog import directories, polling
 from sundog.errors import SundogError
@@ -138,7 +138,7 @@ def list_session(session: int) -> list[int]:
     return members
 
 
-def _read_number(path: str) -> Optional[int]:
+def _read_number(path: str) -> int | None:
     try:
         with open(path, "rb") as file:
             return int(file.read())

@@ -6,7 +6,7 @@ pool's group begins to stop. The stop method claims the guard, and so waits for 
 
 import contextlib
 import os
-from typing import Iterator
+from collections.abc import Iterator
 
 from sundog.replication.receive_guard import DIRECTORY, ReceiveGuard
 

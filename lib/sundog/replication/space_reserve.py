@@ -9,7 +9,7 @@ that ends the shortage.
 """
 
 import contextlib
-from typing import Callable
+from collections.abc import Callable
 
 from sundog.replication.planning.record import RESERVE_PROPERTY
 from sundog.replication.store import store_name

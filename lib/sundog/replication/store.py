@@ -1,6 +1,6 @@
 """Names the store of a copy. Stop methods and probes need that, and must not pay for importing model.py."""
 
-from typing import Iterable
+from collections.abc import Iterable
 
 
 def store_name(root: str) -> str:

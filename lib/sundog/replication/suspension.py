@@ -6,7 +6,6 @@ memory, and a log device may still make them durable.
 """
 
 from collections import deque
-from typing import Optional
 
 #: The pool is taken to have stayed suspended between two readings that together span no more than this. It would
 #: otherwise have had to be resumed by `zpool clear`, and to fail again, in that time.
@@ -21,7 +20,7 @@ class SuspensionLog:
         self.is_suspended = False  # at the last reading that gave an answer
         self._periods: deque[tuple[float, float]] = deque(maxlen=_MAX_PERIODS)
 
-    def note_reading(self, began_at: float, ended_at: float, is_suspended: Optional[bool]) -> None:
+    def note_reading(self, began_at: float, ended_at: float, is_suspended: bool | None) -> None:
         """Record a reading, which shows the state at some moment between its two times. None means no answer."""
         if is_suspended is None:
             return
@@ -31,7 +30,7 @@ class SuspensionLog:
             self._periods.append((since, began_at))
         self.is_suspended = is_suspended
 
-    def seconds_since(self, moment: Optional[float]) -> float:
+    def seconds_since(self, moment: float | None) -> float:
         """Return for how long the pool has been suspended after this moment, at least. Return 0 for None."""
         if moment is None:
             return 0.0

@@ -4,8 +4,8 @@ All functions raise ZfsError. Mounting and unmounting the replica are left to th
 """
 
 import time
+from collections.abc import Sequence
 from dataclasses import replace
-from typing import Optional, Sequence
 
 from sundog.errors import SundogError
 from sundog.messages import msg
@@ -44,7 +44,7 @@ def take_over(
     required_round: int = 0,
     received: Sequence[Sequence[int]] = (),
     position: Sequence[int] = (),
-    zfs: Optional[Zfs] = None,
+    zfs: Zfs | None = None,
     directory: str = receive_guard.DIRECTORY,
     may_import: bool = True,
     restore: Sequence[int] = (),

@@ -4,7 +4,8 @@ Files belong to a number, not to a name. Under another ID, a server cannot open 
 """
 
 import contextlib
-from typing import Iterable, Mapping, NamedTuple, Optional
+from collections.abc import Iterable, Mapping
+from typing import NamedTuple
 
 from sundog.core.group.readiness import hint_key
 from sundog.errors import SundogError
@@ -77,7 +78,7 @@ def check_accounts(
     return problems
 
 
-def _read_id(run: Run, account: HostAccount) -> Optional[str]:
+def _read_id(run: Run, account: HostAccount) -> str | None:
     """Return None if the host has no such account. Raises SundogError if the name service does not answer."""
     if not account.is_group:
         try:
@@ -93,7 +94,7 @@ def _read_id(run: Run, account: HostAccount) -> Optional[str]:
     return fields[2]
 
 
-def _describe_missing(account: HostAccount, owners: Optional[str]) -> Problem:
+def _describe_missing(account: HostAccount, owners: str | None) -> Problem:
     name = account.name
     if account.is_group:
         remedy = f"groupadd -g {owners} {name}" if owners else f"groupadd {name}"

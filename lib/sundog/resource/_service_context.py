@@ -4,7 +4,8 @@ import contextlib
 import os
 import re
 import zlib
-from typing import Mapping, NamedTuple, Optional
+from collections.abc import Mapping
+from typing import NamedTuple
 
 from sundog.core.group.readiness import hint_key
 from sundog.kinds import Problem
@@ -24,7 +25,7 @@ _PROGRAM = r"(/[\w/.+-]+)"
 
 class ServiceContext(NamedTuple):
     accounts: list[HostAccount]
-    program: Optional[str] = None
+    program: str | None = None
 
     @property
     def _program_key(self) -> str:

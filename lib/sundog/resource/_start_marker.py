@@ -22,7 +22,8 @@ import contextlib
 import json
 import os
 import zlib
-from typing import Any, Iterator, Mapping, NamedTuple, Optional
+from collections.abc import Iterator, Mapping
+from typing import Any, NamedTuple
 
 from sundog.atomic_files import sync_directory, write_atomically
 from sundog.directories import PRIVATE, RUN, make_directory
@@ -134,7 +135,7 @@ class StartMarker:
         self._path = _locate_flag(f"{self._label}.started")
         self._lock_path = _locate_flag(f"{self._label}.lock")
         self._was_marked = False
-        self._owed: Optional[StartRecord] = None  # the record that `starting` has taken over
+        self._owed: StartRecord | None = None  # the record that `starting` has taken over
 
     def exists(self) -> bool:
         return os.path.exists(self._path)
@@ -202,7 +203,7 @@ class StartMarker:
     def remove(self) -> None:
         _remove_marker(self._label)
 
-    def _describe(self, params: Any) -> Optional[StartRecord]:
+    def _describe(self, params: Any) -> StartRecord | None:
         if not self._resource or getattr(params, "zone", None):
             return None
         return StartRecord.describe(self._group, self._resource, self._type, params)

@@ -2,7 +2,8 @@
 
 import posixpath
 import re
-from typing import Any, Collection, Mapping
+from collections.abc import Collection, Mapping
+from typing import Any
 
 from sundog.messages import msg
 from sundog.resource.parts.application._configuration import MAX_FACTS, expand_variables, iterate_lines, read_for_start

@@ -5,7 +5,8 @@ dataset is not created, because an empty file system in place of a database woul
 """
 
 import time
-from typing import Annotated, Iterator, Mapping, NamedTuple, Optional
+from collections.abc import Iterator, Mapping
+from typing import Annotated, NamedTuple
 
 from sundog.config.fields import Field, Size, strangers
 from sundog.errors import ConfigProblem
@@ -34,7 +35,7 @@ MAY_STORE_PROGRAMS = True
 
 MANAGED_PROPERTIES = "canmount,mountpoint,quota"
 #: The configured quota of each dataset at the last call of `maintain_resource`.
-_followed_quotas: dict[str, Optional[int]] = {}
+_followed_quotas: dict[str, int | None] = {}
 
 
 class DatasetMissing(ConfigProblem):
@@ -67,8 +68,8 @@ class DatasetName(Field):
 
 class Params(NamedTuple):
     dataset: Annotated[DatasetName, "the dataset's full name, including the pool"]
-    mountpoint: Annotated[Optional[Mountpoint], "the mount point", "the dataset's `mountpoint` property"] = None
-    quota: Annotated[Optional[Size], "the quota, including descendants", "the dataset's `quota` property"] = None
+    mountpoint: Annotated[Mountpoint | None, "the mount point", "the dataset's `mountpoint` property"] = None
+    quota: Annotated[Size | None, "the quota, including descendants", "the dataset's `quota` property"] = None
 
     @staticmethod
     def live_keys() -> tuple[str, ...]:
@@ -280,7 +281,7 @@ def describe_leftovers(params: Params) -> Problem:
     )
 
 
-def find_activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
+def find_activity(host: Host, params: Params, known: Mapping[str, str]) -> Activity | None:
     """Detect whether the dataset is mounted here. A local pool, or one with another GUID, does not count."""
     guid = known.get(f"pool {params.dataset.pool}")
     mounted = list_mounts(host, params)

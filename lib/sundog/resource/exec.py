@@ -16,7 +16,9 @@ import os
 import pwd
 import signal
 import time
-from typing import TYPE_CHECKING, AbstractSet, Annotated, Mapping, NamedTuple, Optional
+from collections.abc import Mapping
+from collections.abc import Set as AbstractSet
+from typing import TYPE_CHECKING, Annotated, NamedTuple
 
 from sundog import platforms
 from sundog.config.application_fields import ZoneKey
@@ -123,40 +125,40 @@ class CommandUser(Field):
 
 class Params(NamedTuple):
     start: Annotated[ScriptCommand, "the start command, a shell command line that must return"]
-    stop: Annotated[Optional[ScriptCommand], "the stop command", "all processes of the resource get SIGTERM"] = None
+    stop: Annotated[ScriptCommand | None, "the stop command", "all processes of the resource get SIGTERM"] = None
     probe: Annotated[
-        Optional[ScriptCommand],
+        ScriptCommand | None,
         "the health check command: exit status 0 means online, 1 to 125 offline, and any other unknown",
         "checks that the resource's processes are running",
     ] = None
     timeout: Annotated[
-        Optional[CommandTimeout], "the timeout of each command; the probe command is limited by `watch.within`", "`1m`"
+        CommandTimeout | None, "the timeout of each command; the probe command is limited by `watch.within`", "`1m`"
     ] = None
-    user: Annotated[Optional[CommandUser], "the user who runs the commands", "root"] = None
+    user: Annotated[CommandUser | None, "the user who runs the commands", "root"] = None
     stop_timeout: Annotated[
-        Optional[CommandTimeout],
+        CommandTimeout | None,
         "the timeout of the whole stop",
         "`timeout` for the command; remaining processes have 10 minutes to exit",
     ] = None
     pidfile: Annotated[
-        Optional[AbsPath],
+        AbsPath | None,
         "the file to which the server writes the ID of its main process",
         "the resource is online while any of its processes runs",
     ] = None
     oneshot: Annotated[
-        Optional[Boolean],
+        Boolean | None,
         "the start command is not meant to leave a process running",
         "`false`; `true` with `environment: clusterpro`, unless `background` or `pidfile` is set",
     ] = None
     background: Annotated[
-        Optional[Boolean], "the start command is the server itself, and the start does not wait for it", "`false`"
+        Boolean | None, "the start command is the server itself, and the start does not wait for it", "`false`"
     ] = None
     environment: Annotated[
-        Optional[ScriptEnvironment], "`clusterpro` adds the CLP_* variables to those of Sundog", "`sundog`"
+        ScriptEnvironment | None, "`clusterpro` adds the CLP_* variables to those of Sundog", "`sundog`"
     ] = None
     zone: ZoneKey = None
     drill: Annotated[
-        Optional[ScriptCommand],
+        ScriptCommand | None,
         "the command that a drill runs in place of the others: exit status 0 means passed",
         "a drill leaves the resource out",
     ] = None
@@ -434,7 +436,7 @@ def _describe_log() -> str:
     return msg("the log: {command}", command=platforms.current().commands.show_log(fmri.rpartition("/")[2]))
 
 
-def _pidfile_of(params: Params, fmri: str) -> Optional[str]:
+def _pidfile_of(params: Params, fmri: str) -> str | None:
     """Return the file that names the resource's main process, if it has one."""
     return exec_environment.pidfile_path(fmri) if params.background == "true" else params.pidfile
 
@@ -744,7 +746,7 @@ def check_processes(host: Host, params: Params) -> State:
     return State(Condition.ONLINE, msg("its processes are running"))
 
 
-def find_stopped_server(host: Host, params: Params) -> Optional[StoppedProcesses]:
+def find_stopped_server(host: Host, params: Params) -> StoppedProcesses | None:
     """A server cannot answer if all its processes are stopped, or its main process."""
     if is_oneshot(params):
         return None
@@ -774,7 +776,7 @@ def _state_of_oneshot(host: Host) -> State:
     return State(Condition.OFFLINE, msg("its instance is {state}", state=state))
 
 
-def _read_unit_state(host: Host) -> Optional[str]:
+def _read_unit_state(host: Host) -> str | None:
     """Return SMF's or systemd's state of the resource, or None while a method runs. One command serves all."""
     if host.fmri.startswith(INSTANCE_PREFIX):
         from sundog.solaris import smf
@@ -860,7 +862,7 @@ def run_command(
     params: Params,
     multiplier: float = 1.0,
     variables: Mapping[str, str] = {},
-    account: Optional[pwd.struct_passwd] = None,
+    account: pwd.struct_passwd | None = None,
 ) -> int:
     """Run `command` in its own process group and wait until it exits or times out. Return the process group ID."""
     timeout_s = command_timeout_s(action, params) * multiplier

@@ -5,7 +5,8 @@ exit statuses of fsck are in usr/src/cmd/fs.d/ufs/fsck/main.c.
 """
 
 import os
-from typing import Annotated, Iterator, Mapping, NamedTuple, Optional
+from collections.abc import Iterator, Mapping
+from typing import Annotated, NamedTuple
 
 from sundog.config.fields import AbsPath, Field, Word, strangers
 from sundog.errors import SundogError
@@ -94,10 +95,10 @@ class RepairMode(Word):
 class Params(NamedTuple):
     device: Annotated[BlockDevice, "the disk, as a block device"]
     mountpoint: Annotated[Mountpoint, "the mount point; the directory is created if it is missing"]
-    fstype: Annotated[Optional[FileSystemType], "a file system type that `mount -F` supports", "`ufs`"] = None
-    options: Annotated[Optional[MountOptions], "options of mount(8)", "the defaults of the file system type"] = None
+    fstype: Annotated[FileSystemType | None, "a file system type that `mount -F` supports", "`ufs`"] = None
+    options: Annotated[MountOptions | None, "options of mount(8)", "the defaults of the file system type"] = None
     repair: Annotated[
-        Optional[RepairMode], "the repairs that fsck makes unattended: `safe` (lossless, as at boot) or `all`", "`safe`"
+        RepairMode | None, "the repairs that fsck makes unattended: `safe` (lossless, as at boot) or `all`", "`safe`"
     ] = None
 
     def defaults(self) -> Mapping[str, str]:
@@ -264,7 +265,7 @@ def recover_after_boot(host: Host, params: Params) -> bool:
         return is_mounted_at_boot(params.device)
 
 
-def find_activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
+def find_activity(host: Host, params: Params, known: Mapping[str, str]) -> Activity | None:
     """Detect whether the disk is mounted anywhere on this host."""
     mountpoints = list_mountpoints(host, params)
     if not mountpoints:

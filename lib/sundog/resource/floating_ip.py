@@ -5,8 +5,9 @@ the address, so start, stop and probe find the object without any stored state.
 """
 
 import time
+from collections.abc import Iterator, Mapping
 from socket import AF_INET
-from typing import Annotated, Iterator, Mapping, NamedTuple, Optional
+from typing import Annotated, NamedTuple
 
 from sundog.config.fields import DIGITS, LETTERS, Cidr, Field, ZoneName, strangers
 from sundog.errors import ConfigProblem, SundogError
@@ -87,13 +88,13 @@ class TargetZoneName(ZoneName):
 class Params(NamedTuple):
     address: Annotated[Cidr, "the IPv4 or IPv6 address with its prefix length, or one for each site"]
     interface: Annotated[
-        Optional[InterfaceName],
+        InterfaceName | None,
         "the IP interface for the address",
         "the first interface with an address in the same network; for a /32 or /128, the first whose network contains "
         "the address",
     ] = None
     zone: Annotated[
-        Optional[TargetZoneName],
+        TargetZoneName | None,
         "the zone that gets the address, a resource of the same group in `needs`",
         "the global zone",
     ] = None
@@ -466,7 +467,7 @@ def interface_problems(host: Host, name: str, params: Params) -> list[Problem]:
     ]
 
 
-def find_activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
+def find_activity(host: Host, params: Params, known: Mapping[str, str]) -> Activity | None:
     """Detect whether the address is on this host.
 
     A duplicate counts too, because the kernel brings it up as soon as the other host releases the address.
@@ -592,7 +593,7 @@ def address_label(address: str) -> str:
     return "sd" + digits
 
 
-def find_address_object(params: Params, addresses: list[AddressObject]) -> Optional[AddressObject]:
+def find_address_object(params: Params, addresses: list[AddressObject]) -> AddressObject | None:
     """Return the address object that the cluster created for this resource, or None."""
     suffixes = tuple(f"/{address_label(params.address.address)}{suffix}" for suffix in NAME_SUFFIXES)
     return next(

@@ -20,8 +20,9 @@ import stat
 import struct
 import threading
 from binascii import crc32
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from typing import Annotated, Mapping, NamedTuple, Optional, Sequence
+from typing import Annotated, NamedTuple
 
 from sundog import runtime
 from sundog.config.fields import AbsPath, Address, Duration, Field, strangers
@@ -112,15 +113,15 @@ class Params(NamedTuple):
     name: Annotated[DnsName, "the fully qualified name"]
     server: Annotated[Address, "the name server that accepts dynamic updates"]
     address: Annotated[
-        Optional[Address],
+        Address | None,
         "the address that the name resolves to",
         "the group's floating address if it has one for each site, or else the address from which the host reaches "
         "the server",
     ] = None
     key_file: Annotated[
-        Optional[AbsPath], "the TSIG key for updates (tsig-keygen), with mode 0600 and a copy on each node", "none"
+        AbsPath | None, "the TSIG key for updates (tsig-keygen), with mode 0600 and a copy on each node", "none"
     ] = None
-    ttl: Annotated[Optional[Duration], "the time to live of the record", "`30s`"] = None
+    ttl: Annotated[Duration | None, "the time to live of the record", "`30s`"] = None
 
     def defaults(self) -> Mapping[str, str]:
         return {"ttl": DEFAULT_TTL}
@@ -419,13 +420,13 @@ def _look_up(params: Params, is_urgent: bool = False) -> State:
 
 
 def query_addresses(
-    server: str, name: str, kind: int, is_urgent: bool = False, key_file: Optional[str] = None
+    server: str, name: str, kind: int, is_urgent: bool = False, key_file: str | None = None
 ) -> list[str]:
     """Query a server and return the addresses that it has for a name. Raises DnsQueryFailed."""
     return addresses(_query(server, name, kind, is_urgent, key_file), kind, server)
 
 
-def _query(server: str, name: str, kind: int, is_urgent: bool, key_file: Optional[str]) -> bytes:
+def _query(server: str, name: str, kind: int, is_urgent: bool, key_file: str | None) -> bytes:
     """Return the server's reply to a query for a name's addresses. Raises DnsQueryFailed.
 
     The query is signed like an update, because the key may be what admits it or selects its view. If the server

@@ -6,7 +6,7 @@ move with the volume (parts/iscsi). Volumes are added and removed after a health
 
 import contextlib
 import time
-from typing import Mapping, Optional, Sequence
+from collections.abc import Mapping, Sequence
 
 from sundog.config.fields import Fmri
 from sundog.errors import ConfigProblem, SundogError
@@ -248,7 +248,7 @@ def _abort_dead_sessions(host: Host) -> None:
 
 
 def _record_at_stop(
-    host: Host, params: Params, state: Optional[RunState], was_online: bool, own: Sequence[str]
+    host: Host, params: Params, state: RunState | None, was_online: bool, own: Sequence[str]
 ) -> list[str]:
     """Record the last changes, and return those of the units `own` whose LUNs may be unrecorded."""
     try:
@@ -330,7 +330,7 @@ def has_other_identity(host: Host, params: Params, known: Mapping[str, str]) -> 
     return False
 
 
-def check_live_change(before: Params, after: Params, known: Mapping[str, str]) -> Optional[Problem]:
+def check_live_change(before: Params, after: Params, known: Mapping[str, str]) -> Problem | None:
     """Refuse to change the order of volumes whose LUNs an earlier release has taken from that order."""
     old = before.volumes or ()
     is_order_kept = (after.volumes or ())[: len(old)] == old
@@ -349,7 +349,7 @@ def recover_after_boot(host: Host, params: Params) -> bool:
     return False
 
 
-def find_activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
+def find_activity(host: Host, params: Params, known: Mapping[str, str]) -> Activity | None:
     """Detect whether one of the volumes is served here. A target without volumes is only left over from a crash."""
     served = comstar.list_logical_units(host.run) if is_comstar_running(host) else {}
     volume = next(filter(params.covers, served), None)

@@ -5,7 +5,8 @@ Sundog starts the server without mysqld_safe, which would restart it behind the 
 
 import posixpath
 import re
-from typing import Annotated, Any, Mapping, NamedTuple, Optional, Sequence
+from collections.abc import Mapping, Sequence
+from typing import Annotated, Any, NamedTuple
 
 from sundog.config.application_fields import (
     ApplicationPath,
@@ -71,19 +72,19 @@ _FIND_UNREADABLE = 'for p; do for f in "$p" "$p"/*.cnf; do [ ! -e "$f" ] || [ -r
 class Params(NamedTuple):
     data: Annotated[DataDirectory, "the data directory"]
     zone: ZoneKey = None
-    user: Annotated[Optional[ApplicationUser], "the user who runs the server", "the owner of `data`"] = None
+    user: Annotated[ApplicationUser | None, "the user who runs the server", "the owner of `data`"] = None
     bin: Annotated[
-        Optional[ProgramDirectory],
+        ProgramDirectory | None,
         "the directory of `mysqld` or `mariadbd`",
         "the installed version that matches `data`",
     ] = None
     config: Annotated[
-        Optional[ApplicationPath], "the only option file", "my.cnf in `data`, or else the host's option files"
+        ApplicationPath | None, "the only option file", "my.cnf in `data`, or else the host's option files"
     ] = None
     socket: Annotated[
-        Optional[AbsPath], "the server's Unix socket", "the one in `config`, or else its own in /var/run"
+        AbsPath | None, "the server's Unix socket", "the one in `config`, or else its own in /var/run"
     ] = None
-    port: Annotated[Optional[Port], "the server's port", "the port in `config`"] = None
+    port: Annotated[Port | None, "the server's port", "the port in `config`"] = None
     timeout: StartTimeoutKey = ApplicationTimeout("5m")
     stop_timeout: StopTimeoutKey = ApplicationTimeout("5m")
 
@@ -138,7 +139,7 @@ class MySQLServer(Application):
     def title(self) -> str:
         return msg("the database server ({subject})", subject=self.subject)
 
-    def parse_version(self, program: str, output: str) -> Optional[Installation]:
+    def parse_version(self, program: str, output: str) -> Installation | None:
         version = re.search(r"Ver (\d+\.\d+\.\d+)(-MariaDB)?", output)
         return Installation(program, "MariaDB" if version[2] else "MySQL", version[1]) if version else None
 
@@ -234,20 +235,20 @@ class MySQLServer(Application):
         busy = find_ancestors(servers, everything)
         return [top for top in wrappers.values() if top.parent not in wrappers and top.pid not in busy]
 
-    def end_idle_supervisors(self, setup: Optional[ServerSetup]) -> None:
+    def end_idle_supervisors(self, setup: ServerSetup | None) -> None:
         everything = list_processes(self.shell)
         wrappers = self._list_idle_wrappers(everything)
         if wrappers:
             end_wrappers(self, setup, wrappers, self.read_options)
 
-    def find_main(self, running: Sequence[ServerProcess], setup: Optional[ServerSetup]) -> list[ServerProcess]:
+    def find_main(self, running: Sequence[ServerProcess], setup: ServerSetup | None) -> list[ServerProcess]:
         """Use no pid file, because the server writes it only after its crash recovery."""
         return [process for process in running if process.name in self.PROGRAMS and not _is_wrapper(process)][:1]
 
     def locate_pid_file(self, setup: ServerSetup) -> str:
         return f"{self.user_directory}/mysqld.pid"
 
-    def _choose_option_file(self) -> Optional[str]:
+    def _choose_option_file(self) -> str | None:
         """Return the only option file of a start, or None if the server is to read those of the host."""
         own = f"{self.subject}/my.cnf"
         return self.params.config or (own if self.shell.exists(own) else None)

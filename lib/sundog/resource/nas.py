@@ -6,7 +6,8 @@ which protects their data but would hang a health check. Checks and unmounts the
 
 import re
 import sys
-from typing import Annotated, Iterator, Mapping, NamedTuple, Optional
+from collections.abc import Iterator, Mapping
+from typing import Annotated, NamedTuple
 
 from sundog.config.fields import Field
 from sundog.kinds import MOVE, Activity, Condition, Permit, Problem, State
@@ -65,7 +66,7 @@ class NfsExport(Field):
 class Params(NamedTuple):
     source: Annotated[NfsExport, "the server and the exported path"]
     mountpoint: Annotated[Mountpoint, "the mount point"]
-    options: Annotated[Optional[MountOptions], "options of mount(8)", "hard, interruptible"] = None
+    options: Annotated[MountOptions | None, "options of mount(8)", "hard, interruptible"] = None
 
 
 def get_smf_properties(params: Params) -> Mapping[str, Mapping[str, str]]:
@@ -158,7 +159,7 @@ def force_unmount(host: Host, params: Params) -> Iterator[str]:
     return _forced_unmount.unmount_all(host, _list_mounts(host, params))
 
 
-def find_activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
+def find_activity(host: Host, params: Params, known: Mapping[str, str]) -> Activity | None:
     """Detect whether the export is mounted on its mount point here. Any host may mount it elsewhere.
 
     A mount that is read-only against the options is no copy of the resource. It only keeps this host from being ready.

@@ -15,7 +15,8 @@ import hashlib
 import os
 import shutil
 import time
-from typing import Annotated, Any, Mapping, NamedTuple, Optional
+from collections.abc import Mapping
+from typing import Annotated, Any, NamedTuple
 
 from sundog.config.fields import AbsPath, Fmri
 from sundog.errors import ConfigProblem, SundogError
@@ -105,17 +106,17 @@ class ClientsDirectory(AbsPath):
 
 
 class Params(NamedTuple):
-    path: Annotated[Optional[SharedDirectory], "the directory to share", "none; set `dataset`"] = None
-    options: Annotated[
-        Optional[ShareOptions], "options of share_nfs(8), with the clients in `rw=` or `ro=`", "none"
-    ] = None
+    path: Annotated[SharedDirectory | None, "the directory to share", "none; set `dataset`"] = None
+    options: Annotated[ShareOptions | None, "options of share_nfs(8), with the clients in `rw=` or `ro=`", "none"] = (
+        None
+    )
     clients: Annotated[
-        Optional[ClientsDirectory],
+        ClientsDirectory | None,
         "the directory for the NFSv4 client records",
         "`.nfs-clients` in the shared directory or dataset",
     ] = None
     dataset: Annotated[
-        Optional[SharedDataset], "a pool or file system in which `sharenfs` creates the shares", "none; set `path`"
+        SharedDataset | None, "a pool or file system in which `sharenfs` creates the shares", "none; set `path`"
     ] = None
 
     @staticmethod
@@ -336,7 +337,7 @@ def _write_note(directory: str, subject: str, text: str = "") -> None:
         file.write(text)
 
 
-def restart_server(host: Host, starting: Optional[Params] = None) -> None:
+def restart_server(host: Host, starting: Params | None = None) -> None:
     """Restart the server so that it reads the client records, and restore the temporary shares that its stop drops."""
     if not has_server_started(host.run):
         return
@@ -361,7 +362,7 @@ def restart_server(host: Host, starting: Optional[Params] = None) -> None:
         _write_note(RESTORED_DIR, _RESTART_NOTE)
 
 
-def _restore_all_clients(host: Host, starting: Optional[Params]) -> bool:
+def _restore_all_clients(host: Host, starting: Params | None) -> bool:
     """Like `restore_clients`, also for the started resources, whose clients may not have reclaimed their locks yet."""
     others = (name for name in _list_restored() if name and not (starting and name == clients_directory(starting)))
     resources = [Params(SharedDirectory(os.path.dirname(name)), clients=ClientsDirectory(name)) for name in others]
@@ -469,7 +470,7 @@ def check_dataset(host: Host, params: Params) -> State:
     return server._replace(detail=detail, warning=join(": ", (_describe_no_records(params), _name_clients_directory())))
 
 
-def find_activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
+def find_activity(host: Host, params: Params, known: Mapping[str, str]) -> Activity | None:
     """The shares of a dataset are no strays of their own: they exist only while its storage is active."""
     if not params.path or share_operations.find_share("nfs", params.path) is None:
         return None

@@ -2,7 +2,8 @@
 
 import posixpath
 import re
-from typing import Any, Collection, Iterable, Iterator, Mapping, Optional
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from typing import Any
 
 from sundog.messages import msg
 from sundog.resource.parts.application._configuration import MAX_FACTS, read_for_start
@@ -93,7 +94,7 @@ class _DumpParser:
         return self._matches.get(pattern, [])
 
 
-def parse_listen(argument: str) -> Optional[tuple[str, int]]:
+def parse_listen(argument: str) -> tuple[str, int] | None:
     if argument.startswith("unix:"):
         return argument.removeprefix("unix:"), 0
     return parse_address(argument) or parse_address(f"{argument}:80")

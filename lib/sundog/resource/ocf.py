@@ -5,8 +5,9 @@ processes that an agent does leave are still in the instance's contract, through
 """
 
 import time
+from collections.abc import Mapping
 from math import ceil
-from typing import Annotated, Any, Mapping, NamedTuple, Optional
+from typing import Annotated, Any, NamedTuple
 
 from sundog.config.application_fields import ApplicationTimeout, ZoneKey
 from sundog.config.ocf_fields import (
@@ -43,23 +44,23 @@ METHOD_MARGIN_S = 150
 
 class Params(NamedTuple):
     agent: Annotated[OcfAgentName, "the agent: PROVIDER:NAME below /usr/lib/ocf/resource.d, or its path"]
-    params: Annotated[Optional[tuple[OcfParameter, ...]], "the agent's parameters", "none"] = None
-    secrets: Annotated[
-        Optional[tuple[OcfSecret, ...]], "more parameters, each read from a file of mode 0600", "none"
-    ] = None
+    params: Annotated[tuple[OcfParameter, ...] | None, "the agent's parameters", "none"] = None
+    secrets: Annotated[tuple[OcfSecret, ...] | None, "more parameters, each read from a file of mode 0600", "none"] = (
+        None
+    )
     zone: ZoneKey = None
     depth: Annotated[OcfCheckDepth, "how thorough the health check is (OCF_CHECK_LEVEL)"] = OcfCheckDepth(0)
-    timeout: Annotated[Optional[ApplicationTimeout], "the timeout of the start action", "the agent's own"] = None
-    stop_timeout: Annotated[Optional[ApplicationTimeout], "the timeout of the stop action", "the agent's own"] = None
-    instance: Annotated[Optional[OcfInstanceName], "the value of OCF_RESOURCE_INSTANCE", "GROUP.RESOURCE"] = None
+    timeout: Annotated[ApplicationTimeout | None, "the timeout of the start action", "the agent's own"] = None
+    stop_timeout: Annotated[ApplicationTimeout | None, "the timeout of the stop action", "the agent's own"] = None
+    instance: Annotated[OcfInstanceName | None, "the value of OCF_RESOURCE_INSTANCE", "GROUP.RESOURCE"] = None
     validate: Annotated[
         OcfValidation, "how the parameters are checked: `meta-data` leaves out the action validate-all"
     ] = OcfValidation("all")
     promotable: Annotated[
-        Optional[OcfPromotable], "`false` runs a promotable agent as an ordinary resource", "such an agent is refused"
+        OcfPromotable | None, "`false` runs a promotable agent as an ordinary resource", "such an agent is refused"
     ] = None
     shell: Annotated[
-        Optional[OcfShell], "the shell for an agent that begins with `#!/bin/sh`", "/bin/bash; on Linux, /bin/sh"
+        OcfShell | None, "the shell for an agent that begins with `#!/bin/sh`", "/bin/bash; on Linux, /bin/sh"
     ] = None
 
     def complete(self, group: str, resource: str) -> "Params":

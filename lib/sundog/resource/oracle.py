@@ -5,7 +5,8 @@ holds other sessions back. Results are recognised by markers and ORA numbers, wh
 """
 
 import re
-from typing import Annotated, Any, Mapping, NamedTuple, Optional, Sequence
+from collections.abc import Mapping, Sequence
+from typing import Annotated, Any, NamedTuple
 
 from sundog.config.application_fields import (
     ApplicationPath,
@@ -94,14 +95,14 @@ class ListenerName(OracleName):
 
 class Params(NamedTuple):
     home: Annotated[OracleHome, "ORACLE_HOME"]
-    sid: Annotated[Optional[InstanceName], "ORACLE_SID of the instance", "no instance"] = None
-    listener: Annotated[Optional[ListenerName], "the name of the listener in listener.ora", "no listener"] = None
+    sid: Annotated[InstanceName | None, "ORACLE_SID of the instance", "no instance"] = None
+    listener: Annotated[ListenerName | None, "the name of the listener in listener.ora", "no listener"] = None
     zone: ZoneKey = None
-    user: Annotated[Optional[ApplicationUser], "the user who runs them", "the owner of bin/oracle in `home`"] = None
+    user: Annotated[ApplicationUser | None, "the user who runs them", "the owner of bin/oracle in `home`"] = None
     tns_admin: Annotated[
-        Optional[NetworkDirectory], "TNS_ADMIN, the directory of listener.ora and sqlnet.ora", "Oracle's default"
+        NetworkDirectory | None, "TNS_ADMIN, the directory of listener.ora and sqlnet.ora", "Oracle's default"
     ] = None
-    end_backup: Annotated[Optional[Boolean], "end a hot backup that a crash has interrupted", "`false`"] = None
+    end_backup: Annotated[Boolean | None, "end a hot backup that a crash has interrupted", "`false`"] = None
     timeout: StartTimeoutKey = ApplicationTimeout("10m")
     stop_timeout: StopTimeoutKey = ApplicationTimeout("10m")
 
@@ -203,7 +204,7 @@ class OracleServer(Application):
     def version_command(self, program: str) -> list[str]:
         return self._with_environment(program, "-V")
 
-    def parse_version(self, program: str, output: str) -> Optional[Installation]:
+    def parse_version(self, program: str, output: str) -> Installation | None:
         """Since 18c, a second line has the release update."""
         versions = re.findall(r"\d+(?:\.\d+){4}", output)
         return Installation(program, self.PRODUCT, versions[-1]) if versions else None
@@ -236,12 +237,12 @@ class OracleServer(Application):
         named = [process for process in everything if self._is_of_instance(process) or self._is_listener(process)]
         return select_in_directory(self.shell, named, "root", "/")
 
-    def find_main(self, running: Sequence[ServerProcess], setup: Optional[ServerSetup]) -> list[ServerProcess]:
+    def find_main(self, running: Sequence[ServerProcess], setup: ServerSetup | None) -> list[ServerProcess]:
         pmon = [process for process in running if self._is_of_instance(process, "pmon")]
         main = pmon[:1] + list(filter(self._is_listener, running))[:1]
         return main if len(main) == len(self._parts) else []
 
-    def is_orphaned(self, running: Sequence[ServerProcess], setup: Optional[ServerSetup]) -> bool:
+    def is_orphaned(self, running: Sequence[ServerProcess], setup: ServerSetup | None) -> bool:
         """An instance that has only lost its listener needs its full time to shut down."""
         return not any(self._is_of_instance(process, "pmon") or self._is_listener(process) for process in running)
 
@@ -349,7 +350,7 @@ class OracleServer(Application):
     # ---- stop
 
     def request_stop(
-        self, stage: StopStage, running: Sequence[ServerProcess], setup: Optional[ServerSetup], timeout_s: float
+        self, stage: StopStage, running: Sequence[ServerProcess], setup: ServerSetup | None, timeout_s: float
     ) -> bool:
         """Stop the listener first, so that no new client delays the shutdown."""
         from sundog.resource.parts.application._identity import require_safe_programs

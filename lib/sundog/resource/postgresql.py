@@ -2,7 +2,8 @@
 
 import posixpath
 import re
-from typing import Annotated, Any, Collection, Mapping, NamedTuple, Optional, Sequence
+from collections.abc import Collection, Mapping, Sequence
+from typing import Annotated, Any, NamedTuple
 
 from sundog.config.application_fields import (
     ApplicationPath,
@@ -80,12 +81,12 @@ _PRINT_PARAMETERS = (
 class Params(NamedTuple):
     data: Annotated[DataDirectory, "the data directory"]
     zone: ZoneKey = None
-    user: Annotated[Optional[ApplicationUser], "the user who runs the server", "the owner of `data`"] = None
+    user: Annotated[ApplicationUser | None, "the user who runs the server", "the owner of `data`"] = None
     bin: Annotated[
-        Optional[ProgramDirectory], "the directory of `postgres`", "the installed version that matches `data`"
+        ProgramDirectory | None, "the directory of `postgres`", "the installed version that matches `data`"
     ] = None
-    config: Annotated[Optional[ApplicationPath], "the configuration file", "postgresql.conf in `data`"] = None
-    port: Annotated[Optional[Port], "the server's port", "the port in `config`"] = None
+    config: Annotated[ApplicationPath | None, "the configuration file", "postgresql.conf in `data`"] = None
+    port: Annotated[Port | None, "the server's port", "the port in `config`"] = None
     timeout: StartTimeoutKey = ApplicationTimeout("5m")
     stop_timeout: StopTimeoutKey = ApplicationTimeout("5m")
 
@@ -169,7 +170,7 @@ class PostgreSQLServer(Application):
         is_debians = cluster is not None and self.subject == f"/var/lib/postgresql/{cluster[1]}/{cluster[2]}"
         return is_debians or super().is_run_by_unit(name, words)
 
-    def parse_version(self, program: str, output: str) -> Optional[Installation]:
+    def parse_version(self, program: str, output: str) -> Installation | None:
         version = re.search(r"\(PostgreSQL\) (\d+(?:\.\d+)*)", output)
         return Installation(program, self.PRODUCT, version[1]) if version else None
 
@@ -210,7 +211,7 @@ class PostgreSQLServer(Application):
     def may_be_restarting(self, everything: Sequence[ServerProcess]) -> bool:
         return any(process.name == "pg_ctl" for process in everything)
 
-    def find_main(self, running: Sequence[ServerProcess], setup: Optional[ServerSetup]) -> list[ServerProcess]:
+    def find_main(self, running: Sequence[ServerProcess], setup: ServerSetup | None) -> list[ServerProcess]:
         return _select_postmaster(running, self.shell.read(self._pid_file))
 
     def locate_pid_file(self, setup: ServerSetup) -> str:
@@ -352,7 +353,7 @@ class PostgreSQLServer(Application):
             str(process.pid) == lines[0] and process.name.startswith("post") for process in list_processes(self.shell)
         )
 
-    def finish_start(self, setup: ServerSetup, running: Sequence[ServerProcess]) -> Optional[ServerSetup]:
+    def finish_start(self, setup: ServerSetup, running: Sequence[ServerProcess]) -> ServerSetup | None:
         """Read the state instead of connecting. Each refused connection is logged, and would look like progress.
 
         The processes need no new listing after the wait: a postmaster that has just changed its state is running.

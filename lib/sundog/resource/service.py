@@ -6,7 +6,8 @@ This file handles SMF's services, and linux/host_unit.py handles systemd's units
 import contextlib
 import signal
 import time
-from typing import TYPE_CHECKING, Annotated, Iterator, Mapping, NamedTuple, Optional
+from collections.abc import Iterator, Mapping
+from typing import TYPE_CHECKING, Annotated, NamedTuple
 
 from sundog import platforms, polling
 from sundog._cautions import interrupting_users
@@ -65,8 +66,8 @@ class ServiceFailed(SundogError):
 
 
 class Params(NamedTuple):
-    fmri: Annotated[Optional[Fmri], "the full FMRI of an SMF instance", "required, except on Linux"] = None
-    unit: Annotated[Optional[UnitName], "the name of a systemd unit of the host", "required on Linux"] = None
+    fmri: Annotated[Fmri | None, "the full FMRI of an SMF instance", "required, except on Linux"] = None
+    unit: Annotated[UnitName | None, "the name of a systemd unit of the host", "required on Linux"] = None
     zone: ZoneKey = None
 
     @staticmethod
@@ -116,7 +117,7 @@ def _smf_of(host: Host, params: Params) -> Run:
     return service_control.make_runner(host.run, params.zone) if params.zone else host.run
 
 
-def _read_zone_id(host: Host, params: Params) -> Optional[int]:
+def _read_zone_id(host: Host, params: Params) -> int | None:
     """Return the ID of the service's zone, which is 0 for the host, or None if that zone is not running."""
     return zones.read_running_id(host.run, params.zone) if params.zone else 0
 
@@ -248,7 +249,7 @@ def _stop_in_zone(host: Host, params: Params, unit_name: str) -> None:
 
     Raises CommandFailed if the zone stays silent for longer than a boot.
     """
-    deadline: Optional[float] = None
+    deadline: float | None = None
     marker = StartMarker(unit_name)
     while (zone_id := _read_zone_id(host, params)) is not None:
         marker.follow_zone_boot(zone_id)
@@ -410,7 +411,7 @@ def read_state(host: Host, params: Params) -> smf.InstanceState:
     return instance
 
 
-def _read_shared_state(host: Host, params: Params) -> Optional[smf.InstanceState]:
+def _read_shared_state(host: Host, params: Params) -> smf.InstanceState | None:
     """Return the service's state. All services of the host use the same commands, so checks share their output."""
     names = {params.service}
     if not params.zone:
@@ -529,7 +530,7 @@ def probe(host: Host, params: Params) -> State:
     return State(Condition.ONLINE, instance.state, warning=degraded or early_start)
 
 
-def find_stopped_server(host: Host, params: Params) -> Optional[StoppedProcesses]:
+def find_stopped_server(host: Host, params: Params) -> StoppedProcesses | None:
     if params.zone:
         return as_all_stopped(_list_stopped(host, params))
     return as_all_stopped(platforms.current().processes.stopped_pids(host.run, params.service))
@@ -568,7 +569,7 @@ def run_secondary_check(host: Host, params: Params) -> State:
     )
 
 
-def find_activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
+def find_activity(host: Host, params: Params, known: Mapping[str, str]) -> Activity | None:
     """Detect whether the service is running or starting here.
 
     A persistently enabled service is not adoptable, because it would come back after a reboot without its group.
@@ -589,7 +590,7 @@ def find_activity(host: Host, params: Params, known: Mapping[str, str]) -> Optio
     return Activity(what, f"svcadm disable {params.service}", adoptable=not is_persistent)
 
 
-def _find_leftovers(host: Host, params: Params) -> Optional[Activity]:
+def _find_leftovers(host: Host, params: Params) -> Activity | None:
     """The server of a transient service may outlive `svcadm disable`. A start would run a second one beside it."""
     pids = process_contracts.StartContractTracker().list_members(host.run, params.service)
     if not pids:

@@ -4,7 +4,8 @@ The share starts after its file system and before its address. The SMB server an
 host. Clients reconnect automatically after a switchover or failover, but must reopen their files.
 """
 
-from typing import Annotated, Any, Mapping, NamedTuple, Optional
+from collections.abc import Mapping
+from typing import Annotated, Any, NamedTuple
 
 from sundog.config.fields import Field, Fmri
 from sundog.errors import ConfigProblem
@@ -62,9 +63,9 @@ class SmbDirectory(SharedDirectory):
 class Params(NamedTuple):
     path: Annotated[SmbDirectory, "the directory to share"]
     name: Annotated[ShareName, "the share name that clients use"]
-    options: Annotated[
-        Optional[ShareOptions], "options of share_smb(8), with the clients in `rw=` or `ro=`", "none"
-    ] = None
+    options: Annotated[ShareOptions | None, "options of share_smb(8), with the clients in `rw=` or `ro=`", "none"] = (
+        None
+    )
 
     @staticmethod
     def nested_keys() -> Mapping[str, Any]:
@@ -141,7 +142,7 @@ def maintain_resource(host: Host, params: Params) -> None:
         smb_server_state.save_start_time(params.name, smb_server_state.server_start_time(host.run))
 
 
-def find_activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
+def find_activity(host: Host, params: Params, known: Mapping[str, str]) -> Activity | None:
     if share_operations.find_share("smb", params.path, params.name) is None:
         return None
     return Activity(msg("{path} is shared by SMB", path=params.path), f"unshare -F smb {params.path}", adoptable=True)

@@ -5,7 +5,8 @@ on only one host. It is therefore temporary, so that a reboot removes it. The ex
 because a zone configures IP only on a persistent link (ipadm_ngz.c). The coordinator deletes that one after a boot.
 """
 
-from typing import Annotated, Mapping, NamedTuple, Optional
+from collections.abc import Mapping
+from typing import Annotated, NamedTuple
 
 from sundog._cautions import after_drain
 from sundog.config.fields import Field, strangers
@@ -94,8 +95,8 @@ class VlanId(Field):
 class Params(NamedTuple):
     vnic: Annotated[VnicName, "the name of the VNIC"]
     over: Annotated[InterfaceName, "the underlying datalink, which has the same name on every host"]
-    mac: Annotated[Optional[MacAddress], "the MAC address", "a different one on each host"] = None
-    vlan: Annotated[Optional[VlanId], "the VLAN ID", "the VLAN of the underlying datalink"] = None
+    mac: Annotated[MacAddress | None, "the MAC address", "a different one on each host"] = None
+    vlan: Annotated[VlanId | None, "the VLAN ID", "the VLAN of the underlying datalink"] = None
 
 
 def start(host: Host, params: Params, permit: Permit) -> None:
@@ -183,7 +184,7 @@ def run_dladm(host: Host, *args: str) -> CommandResult:
     return host.run([DLADM, *args], timeout_s=DLADM_TIMEOUT_S)
 
 
-def find_vnic(listed: Mapping[str, Datalink], params: Params) -> Optional[Datalink]:
+def find_vnic(listed: Mapping[str, Datalink], params: Params) -> Datalink | None:
     """Return the VNIC's link.
 
     One that is lent to a zone keeps its name on illumos (link_is_visible), but is ZONE/NAME on Solaris 11.4.
@@ -239,7 +240,7 @@ def list_provided_objects(host: Host, params: Params) -> dict[str, str]:
     return {zone_requirements.link_key(params.vnic): params.over}
 
 
-def find_activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
+def find_activity(host: Host, params: Params, known: Mapping[str, str]) -> Activity | None:
     """Detect whether the VNIC exists on this host. Another kind of link with its name does not count."""
     existing = list_links(host).get(params.vnic)
     if existing is None or (existing.kind, existing.over) != ("vnic", params.over):

@@ -6,7 +6,8 @@ alone, unless the permit names it as the original.
 """
 
 import time
-from typing import Annotated, Any, Iterator, Mapping, NamedTuple, Optional
+from collections.abc import Iterator, Mapping
+from typing import Annotated, Any, NamedTuple
 
 from sundog._interfaces.resource_type import FOR_DEPENDENTS
 from sundog.config.fields import PoolName
@@ -43,16 +44,16 @@ class Params(NamedTuple):
     dataset: Annotated[
         ReplicatedDataset, "the dataset, with all below it; each node has a pool of that name, local or shared"
     ]
-    every: Annotated[Optional[RoundInterval], "the interval between rounds", "`1s`"] = None
+    every: Annotated[RoundInterval | None, "the interval between rounds", "`1s`"] = None
     max_loss: Annotated[
-        Optional[MaxLoss],
+        MaxLoss | None,
         "the most that an automatic failover may lose, such as `60s`; `0s`: only an operator may accept a loss",
         "as `0s`, and health is `degraded`",
     ] = None
     link: Annotated[
-        Optional[ReplicationLink], "the LAN link or network that carries the data", "the first LAN link that works"
+        ReplicationLink | None, "the LAN link or network that carries the data", "the first LAN link that works"
     ] = None
-    limit: Annotated[Optional[TransferLimit], "the most bytes sent in a second", "no limit"] = None
+    limit: Annotated[TransferLimit | None, "the most bytes sent in a second", "no limit"] = None
 
     @staticmethod
     def nested_keys() -> Mapping[str, Any]:
@@ -271,7 +272,7 @@ def clean_up_standby(host: Host, params: Params) -> None:
         replica_pool.keep_from_boot(host, dataset)
 
 
-def find_activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
+def find_activity(host: Host, params: Params, known: Mapping[str, str]) -> Activity | None:
     """Detect a copy that is mounted for writing. An operator may mount and read a standby's read-only copy."""
     dataset = params.dataset
     mounts = list_mounts(host, dataset)

@@ -6,7 +6,9 @@ The zone's zonecfg file is distributed with the cluster's configuration (parts/_
 import contextlib
 import os
 import time
-from typing import Annotated, ContextManager, Iterator, Mapping, NamedTuple, Optional, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager
+from typing import Annotated, NamedTuple
 
 from sundog import fmris, polling
 from sundog.config.fields import ZoneName
@@ -126,7 +128,7 @@ def first_queries(params: Params) -> list[Query]:
     return [zones.list_zones, lambda run: root_datasets.find_datasets(run, path)]
 
 
-def zone_lock(zone: str, wait: bool) -> ContextManager[bool]:
+def zone_lock(zone: str, wait: bool) -> AbstractContextManager[bool]:
     """Return the lock that keeps a zone's configuration from being deleted during a start.
 
     The context yields whether the caller may proceed. A full /var/run does not fail a start.
@@ -177,7 +179,7 @@ def _explaining_failure(host: Host, params: Params) -> Iterator[None]:
         raise cause from None
 
 
-def _attach_and_update(host: Host, params: Params, permit: Permit, existing: Optional[zones.Zone]) -> None:
+def _attach_and_update(host: Host, params: Params, permit: Permit, existing: zones.Zone | None) -> None:
     zone = existing or zones.list_zones(host.run)[params.zone]
     zone_update.undo_unfinished(host.run, zone.path)
     attach_zone(host, params.zone, permit, zone)
@@ -313,7 +315,7 @@ def is_up(host: Host, zone: str) -> bool:
     return existing is not None and existing.state not in INACTIVE_STATES
 
 
-def is_inactive(zone: str, existing: Optional[zones.Zone]) -> bool:
+def is_inactive(zone: str, existing: zones.Zone | None) -> bool:
     """Return whether the zone is neither up nor booting here. A booting zone counts as installed until it is ready.
 
     This only guards the VNICs of OmniOS. On Solaris, a zoneadmd is no sign of a boot (solaris/zone/halt_detection.py).
@@ -659,7 +661,7 @@ def check_start(host: Host, params: Params, files: Mapping[str, str]) -> None:
         raise rate(not_installed_error(params.zone, path, None), FailsBecauseOf(path))
 
 
-def brand_problem(zone: str, text: str) -> Optional[Problem]:
+def brand_problem(zone: str, text: str) -> Problem | None:
     """Return a problem if the brand in the zone's file is not installed. A plain `create` uses the host's default."""
     name = zone_file.global_properties(text).get("brand", "")
     if not name or not os.path.isdir(BRANDS_DIR) or os.path.isdir(os.path.join(BRANDS_DIR, name)):
@@ -674,7 +676,7 @@ def brand_problem(zone: str, text: str) -> Optional[Problem]:
     )
 
 
-def find_activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
+def find_activity(host: Host, params: Params, known: Mapping[str, str]) -> Activity | None:
     """Detect whether the zone is up or in transition here. Another zone with the same name does not count."""
     existing = zones.list_zones(host.run).get(params.zone)
     if (

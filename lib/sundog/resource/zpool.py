@@ -10,7 +10,8 @@ A replicated dataset on the pool may be a stale copy. Only its own resource moun
 import contextlib
 import os
 import time
-from typing import TYPE_CHECKING, Annotated, Any, Iterator, Mapping, NamedTuple, Optional, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Annotated, Any, NamedTuple, Optional
 
 from sundog._cautions import stopping_groups
 from sundog._warning_codes import POOL_FILLING
@@ -300,7 +301,7 @@ def is_suspended(host: Host, params: Params, trouble: zpool.UnhealthyPools) -> b
     return read_suspension(host, params, trouble) is True
 
 
-def read_suspension(host: Host, params: Params, trouble: zpool.UnhealthyPools) -> Optional[bool]:
+def read_suspension(host: Host, params: Params, trouble: zpool.UnhealthyPools) -> bool | None:
     """Return whether the pool is suspended, or None if that is unknown.
 
     During a resilver, `zpool status` hides a suspension. The kernel is then queried, or failing that the disks are
@@ -564,7 +565,7 @@ def force_unmount(host: Host, params: Params) -> Iterator[str]:
     return _forced_unmount.export_pool(host, params.pool, EXPORT_TIMEOUT_S)
 
 
-def find_activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
+def find_activity(host: Host, params: Params, known: Mapping[str, str]) -> Activity | None:
     """Detect whether the group's pool is imported here, under any name. Another pool with its name does not count."""
     guid = known.get(identity_key(params), "")
     for name, imported in zpool.list_imported(host.run).items():

@@ -9,7 +9,7 @@ import contextlib
 import os
 import shlex
 import sys
-from typing import Mapping, Optional
+from collections.abc import Mapping
 
 from sundog.atomic_files import write_atomically
 from sundog.config.script_files import script_of
@@ -23,9 +23,7 @@ _SYSTEM_PATH = ("/usr/sbin", "/usr/bin")
 _SHELL_OPERATORS = frozenset(";&|()")
 
 
-def shell_line(
-    command: str, user: Optional[str], variables: Mapping[str, str] = {}, replaces_shell: bool = False
-) -> str:
+def shell_line(command: str, user: str | None, variables: Mapping[str, str] = {}, replaces_shell: bool = False) -> str:
     """Return the line that runs `command` with these additional variables. Raises SundogError.
 
     With `replaces_shell`, a simple command keeps the shell's pid.

@@ -6,7 +6,7 @@ owner, and have codes of their own.
 
 import os
 from collections import Counter
-from typing import Callable, Iterable, Mapping, Optional
+from collections.abc import Callable, Iterable, Mapping
 
 from sundog.config.model import Cluster, FormerName, Group, Monitor, Resource
 from sundog.config.script_files import CLUSTERPRO
@@ -84,7 +84,7 @@ class ScriptVariables:
         self._stop_causes: dict[str, str] = {}  # by group: the cause of its last stop or restart
         self._is_restart: dict[str, bool] = {}  # by group: whether that stop concerned only some resources
         self._starts: dict[str, tuple[int, str, bool]] = {}  # by group: epoch, cause, whether the last owner was lost
-        self._restart_counts: "Counter[tuple[str, str]]" = Counter()  # runs of recovery scripts since the start
+        self._restart_counts: Counter[tuple[str, str]] = Counter()  # runs of recovery scripts since the start
 
     def record_stop(self, group: str, code: str) -> None:
         """Record why the group stops. The core gives no cause for a group that has failed on this node."""
@@ -193,7 +193,7 @@ class ScriptVariables:
     def _clusterpro(self, group: str, resource: str) -> Variables:
         """Return the CLP_* variables that do not depend on the cause."""
         cluster = self._cluster()
-        configured: Optional[Group] = cluster.groups.get(group)
+        configured: Group | None = cluster.groups.get(group)
         nodes = configured.nodes if configured is not None else tuple(cluster.nodes)
         priority = nodes.index(self._node) + 1 if self._node in nodes else len(nodes) + 1
         major, minor = VERSION.split(".")[:2]

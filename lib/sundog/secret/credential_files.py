@@ -1,8 +1,9 @@
 """Finds the credential files that a configuration refers to: passwords, keys and certificates."""
 
 import re
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import fields, is_dataclass
-from typing import Any, Iterable, Iterator, Mapping, Optional
+from typing import Any
 
 from sundog.config.fields import Assignment
 from sundog.config.install import DIRECTORY
@@ -50,7 +51,7 @@ def find_named_paths(paths: Iterable[str], settings: Any, files: Mapping[str, st
     return [path for path in paths if re.search(rf"{re.escape(path)}(?![\w./-])", text)]
 
 
-def check_against(cluster: Optional[Cluster], name: str, removes: bool, force: bool) -> None:
+def check_against(cluster: Cluster | None, name: str, removes: bool, force: bool) -> None:
     """Raise ConfigProblem if setting or removing the secret would damage the configuration."""
     if cluster is None:
         return
@@ -66,7 +67,7 @@ def check_against(cluster: Optional[Cluster], name: str, removes: bool, force: b
         )
 
 
-def check_value(cluster: Optional[Cluster], name: str, value: Optional[str]) -> None:
+def check_value(cluster: Cluster | None, name: str, value: str | None) -> None:
     """Raise ConfigProblem if a setting that names the secret could not use the value, so that no node could start."""
     if cluster is None or value is None:
         return

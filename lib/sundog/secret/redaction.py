@@ -3,7 +3,8 @@
 import contextlib
 import os
 import re
-from typing import Callable, Iterable, Match, Pattern, Sequence, Union
+from collections.abc import Callable, Iterable, Sequence
+from re import Match, Pattern
 
 from sundog.messages import Message, edit
 from sundog.system._known_secrets import MIN_SECRET_LENGTH, read_values, remove, spell
@@ -17,7 +18,7 @@ _VALUE = (
     r"(?!\\?['\"]?(?:[$`/<@{\[]|file:|env:|\(removed\)))"
     r"(?:\\?\"[^\"\n]*\"|\\?'[^'\n]*'|(?:\\[;&,}'\"]|[^\s'\",;}&])+)"
 )
-_PATTERNS: tuple[tuple[Pattern[str], Union[str, Callable[[Match[str]], str]]], ...] = (
+_PATTERNS: tuple[tuple[Pattern[str], str | Callable[[Match[str]], str]], ...] = (
     (re.compile(r"-----BEGIN ([A-Z ]*PRIVATE KEY)-----.*?(?:-----END \1-----|\Z)", re.DOTALL), REMOVED),
     (re.compile(r"(://[^\s/:@'\"]*:)[^\s/@]+@"), rf"\1{REMOVED}@"),
     (

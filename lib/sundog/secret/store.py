@@ -14,7 +14,8 @@ import json
 import os
 import stat
 import threading
-from typing import Any, Mapping, NamedTuple, Optional
+from collections.abc import Mapping
+from typing import Any, NamedTuple
 
 from sundog import runtime
 from sundog.config.install import (
@@ -60,13 +61,13 @@ class SecretUpdate(NamedTuple):
     """A version with its value. `value` is the text of the file, or None for a removal."""
 
     version: SecretVersion
-    value: Optional[str]
+    value: str | None
 
     def __repr__(self) -> str:
         return f"Update({self.version.stamp})"
 
 
-def new_update(value: Optional[str], author: str, after: int) -> SecretUpdate:
+def new_update(value: str | None, author: str, after: int) -> SecretUpdate:
     """Create an update that is newer than the stamp `after`, even if this host's clock is behind."""
     salt = runtime.current().random_bytes(16).hex()
     stamp = max(int(runtime.current().time() * 1_000_000), after + 1)
@@ -155,7 +156,7 @@ class SecretStore:
         except (OSError, ValueError, TypeError):
             return []
 
-    def _record_earlier_values(self, name: str, previous: Optional[SecretVersion], salt: str) -> None:
+    def _record_earlier_values(self, name: str, previous: SecretVersion | None, salt: str) -> None:
         """Record the version that is about to be replaced, and the file's text, which may have been written by hand."""
         refresh()  # A running program may still print the present value.
         values = self._read_earlier_values(name)
@@ -170,7 +171,7 @@ class SecretStore:
             newest = list(dict.fromkeys(values))[-_MAX_EARLIER_VALUES:]
             write_atomically(os.path.join(self._earlier_directory, name), json.dumps(newest).encode(), PRIVATE_MODE)
 
-    def _inspect(self, name: str, version: SecretVersion) -> tuple[str, Optional[str]]:
+    def _inspect(self, name: str, version: SecretVersion) -> tuple[str, str | None]:
         """Return the state of the file, and its text if that matches the version."""
         if not version.digest:
             return REMOVED, None
@@ -224,7 +225,7 @@ class SecretStore:
                 ) from None
             return names
 
-    def _write(self, name: str, value: Optional[str], previous: Optional[SecretVersion]) -> None:
+    def _write(self, name: str, value: str | None, previous: SecretVersion | None) -> None:
         path = self.path(name)
         if value is not None:
             os.makedirs(self.etc, 0o755, exist_ok=True)
@@ -233,7 +234,7 @@ class SecretStore:
             os.unlink(path)
             sync_directory(self.etc)
 
-    def check_change(self, name: str, value: Optional[str]) -> None:
+    def check_change(self, name: str, value: str | None) -> None:
         """Raise ConfigProblem unless the secret can be set, or removed if `value` is None."""
         names = [known for known, version in self.versions().items() if version.digest]
         if value is None and name not in names:
@@ -248,7 +249,7 @@ class SecretStore:
         if os.path.isdir(self.path(name)):
             raise ConfigProblem(msg("{path} is a directory", path=self.path(name)), msg("choose another name"))
 
-    def change(self, name: str, value: Optional[str], author: str, newest: Optional[SecretVersion] = None) -> bool:
+    def change(self, name: str, value: str | None, author: str, newest: SecretVersion | None = None) -> bool:
         """Set a secret on this host, or remove it if `value` is None. Returns False if it has that value already.
 
         `newest` is the newest version on the other nodes.

@@ -3,8 +3,8 @@
 import contextlib
 import os
 import threading
+from collections.abc import Mapping, Sequence
 from functools import lru_cache, partial
-from typing import Mapping, Optional, Sequence
 
 from sundog import fmris, platforms
 from sundog._interfaces.resource_type import load_type_or_defaults
@@ -74,7 +74,7 @@ class SmfServiceManager(ServiceManager):
     def name_of(self, unit: Unit) -> str:
         return fmris.fmri_of(unit, self._separator)
 
-    def unit_of(self, name: str) -> Optional[Unit]:
+    def unit_of(self, name: str) -> Unit | None:
         return _parse_fmri(name, self._separator)
 
     def define_units(self, cluster: Cluster) -> None:
@@ -120,7 +120,7 @@ class SmfServiceManager(ServiceManager):
     def states(self) -> UnitStates:
         return self._states_cache.run(self._read_states)
 
-    def recall_states(self) -> Optional[UnitStates]:
+    def recall_states(self) -> UnitStates | None:
         return self._states_cache.recall()
 
     def _read_states(self) -> UnitStates:
@@ -133,7 +133,7 @@ class SmfServiceManager(ServiceManager):
     def read_starts(self, names: Sequence[str]) -> Mapping[str, StartRecord]:
         return self._starts_cache.run(partial(self._read_starts, names), tuple(names))
 
-    def recall_starts(self, names: Sequence[str]) -> Optional[Mapping[str, StartRecord]]:
+    def recall_starts(self, names: Sequence[str]) -> Mapping[str, StartRecord] | None:
         return self._starts_cache.recall(tuple(names))
 
     def _read_starts(self, names: Sequence[str]) -> Mapping[str, StartRecord]:
@@ -211,7 +211,7 @@ def _list_host_services(resource: Resource) -> dict[str, bool]:
     return {**services, managed: True} if managed.startswith("svc:") else services
 
 
-def _find_problem(graph: DependencyGraph, unit: Unit, fmri: str, is_on_demand: bool) -> Optional[HostServiceProblem]:
+def _find_problem(graph: DependencyGraph, unit: Unit, fmri: str, is_on_demand: bool) -> HostServiceProblem | None:
     """A type that enables a service reports a failure of that service itself."""
     if fmri not in graph.instances:
         return None
@@ -259,7 +259,7 @@ def _daemon_fmri(daemon: str) -> str:
 
 
 @lru_cache(maxsize=1 << 14)  # each poll parses the name of every instance
-def _parse_fmri(fmri: str, separator: str) -> Optional[Unit]:
+def _parse_fmri(fmri: str, separator: str) -> Unit | None:
     if fmri.startswith(fmris.GROUP_PREFIX):
         return Unit(fmri.removeprefix(fmris.GROUP_PREFIX))
     type_name, group, name = fmris.split_fmri(fmri)

@@ -8,9 +8,9 @@ import contextlib
 import hashlib
 import os
 import threading
+from collections.abc import Collection, Mapping, Sequence
 from functools import partial
 from graphlib import TopologicalSorter
-from typing import Collection, Mapping, Optional, Sequence
 
 from sundog import platforms
 from sundog.atomic_files import write_atomically
@@ -72,7 +72,7 @@ class SystemdServiceManager(ServiceManager):
     def name_of(self, unit: Unit) -> str:
         return unit_names.name_of(unit)
 
-    def unit_of(self, name: str) -> Optional[Unit]:
+    def unit_of(self, name: str) -> Unit | None:
         return unit_names.unit_of(name)
 
     # ---- definitions
@@ -190,7 +190,7 @@ class SystemdServiceManager(ServiceManager):
     def states(self) -> UnitStates:
         return self._states_cache.run(self._read_states)
 
-    def recall_states(self) -> Optional[UnitStates]:
+    def recall_states(self) -> UnitStates | None:
         return self._states_cache.recall()
 
     def _read_states(self) -> tuple[UnitStates, bool]:
@@ -212,7 +212,7 @@ class SystemdServiceManager(ServiceManager):
     def read_starts(self, names: Sequence[str]) -> Mapping[str, StartRecord]:
         return self._starts_cache.run(partial(self._read_starts, names), tuple(names))
 
-    def recall_starts(self, names: Sequence[str]) -> Optional[Mapping[str, StartRecord]]:
+    def recall_starts(self, names: Sequence[str]) -> Mapping[str, StartRecord] | None:
         return self._starts_cache.recall(tuple(names))
 
     def _read_starts(self, names: Sequence[str]) -> tuple[Mapping[str, StartRecord], bool]:

@@ -15,8 +15,8 @@ No unit has an [Install] section, so none can be enabled for the boot.
 
 import os
 import sys
+from collections.abc import Mapping
 from math import ceil
-from typing import Mapping
 
 import sundog
 from sundog import platforms

@@ -6,7 +6,7 @@ ctmpl_process_set), and can thus print what looks like another contract, with an
 
 import ctypes
 import os
-from functools import lru_cache
+from functools import cache
 from typing import Any, NamedTuple
 
 DIRECTORY = "/system/contract/process"
@@ -21,7 +21,7 @@ class ContractStatus(NamedTuple):
     fmri_contract: int  # the contract from which it has inherited its FMRI, or its own number
 
 
-@lru_cache(maxsize=None)
+@cache
 def load_library() -> Any:
     """Raises OSError."""
     return ctypes.CDLL("libcontract.so.1")

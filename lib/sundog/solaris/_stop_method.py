@@ -5,7 +5,6 @@ import pwd
 import re
 import shlex
 import sys
-from typing import Optional
 
 from sundog.errors import ConfigProblem
 from sundog.messages import msg
@@ -63,7 +62,7 @@ class StopMethod:
             # The variables may contain secrets.
             raise CommandFailed(result._replace(argv=tuple(self._command.split()[:1])))
 
-    def _find_user(self) -> Optional[pwd.struct_passwd]:
+    def _find_user(self) -> pwd.struct_passwd | None:
         """Return the method's user, or None if its context has no credentials."""
         use_profile = self._read_context("use_profile")
         if not use_profile:  # svc.startd then ignores them (librestart.c, restarter_get_method_context)
@@ -131,7 +130,7 @@ class StopMethod:
     def _read_values(self, name: str) -> list[str]:
         return self._query(name, self._fmri) or []
 
-    def _query(self, name: str, fmri: str, *options: str) -> Optional[list[str]]:
+    def _query(self, name: str, fmri: str, *options: str) -> list[str] | None:
         """Return a property's values, or None if it does not exist. The last value may end with an escaped space."""
         argv = [smf.SVCPROP, *options, "-p", name, fmri]
         result = self._host.run(argv, timeout_s=host_speed.scale(smf.COMMAND_TIMEOUT_S))

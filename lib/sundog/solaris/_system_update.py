@@ -1,7 +1,8 @@
 """Updates the operating system into a new boot environment, with pkg(1) and beadm(8). Calls block."""
 
 import re
-from typing import Mapping, NamedTuple, Sequence
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
 
 from sundog.errors import SundogError
 from sundog.messages import msg

@@ -1,6 +1,6 @@
 """The rights of users on Solaris, which are RBAC authorisations."""
 
-from typing import Sequence
+from collections.abc import Sequence
 
 from sundog.platforms.accounts import Accounts
 from sundog.solaris import rbac, smf_operator_rights

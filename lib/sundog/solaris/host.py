@@ -3,8 +3,9 @@
 A `Host` has no mutable state, so SMF methods and the daemon's threads can share one.
 """
 
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from typing import Any, Collection, Iterator, Mapping, Optional, Sequence
+from typing import Any
 
 from sundog.system.prefetch import Prefetcher, Query
 from sundog.system.run import CommandFailed, CommandResult, Run, run
@@ -29,7 +30,7 @@ class Host:
     surroundings: Mapping[str, Any] = {}  # see resource/parts/group_surroundings.py
     check_timeout_s = 30.0
     check_interval_s = 0.0
-    stopping_groups: Optional[Collection[str]] = None
+    stopping_groups: Collection[str] | None = None
 
     def __init__(self, run: Run = run) -> None:
         self.run = run

@@ -1,7 +1,7 @@
 """Starts Sundog's own services under SMF, for `sundog init`. The package has delivered their manifests."""
 
 import os
-from typing import Sequence
+from collections.abc import Sequence
 
 from sundog.errors import SundogError
 from sundog.messages import msg

@@ -2,7 +2,6 @@
 
 import os
 import shutil
-from typing import Optional
 
 from sundog.config.model import Watchdog
 from sundog.messages import msg
@@ -17,7 +16,7 @@ MAX_PASSWORD_BYTES = 20
 _IPMITOOL_PATHS = ("/usr/sbin/ipmitool", "/usr/bin/ipmitool", "/opt/ooce/bin/ipmitool")
 
 
-def find_ipmitool() -> Optional[str]:
+def find_ipmitool() -> str | None:
     """Return the path of ipmitool, or None if it is not installed."""
     return next((path for path in _IPMITOOL_PATHS if shutil.which(path)), None)
 

@@ -1,7 +1,6 @@
 """Reads and compares operating system releases, as far as `uname -v` gives them an order."""
 
 import re
-from typing import Optional
 
 from sundog.system.run import CommandFailed, Run
 
@@ -36,7 +35,7 @@ def is_later(candidate: str, other: str) -> bool:
     )
 
 
-def _parse_release(text: str) -> Optional[tuple[int, tuple[int, ...]]]:
+def _parse_release(text: str) -> tuple[int, tuple[int, ...]] | None:
     """Return the index of the matching pattern and the version numbers, or None if no pattern matches."""
     for kind, pattern in enumerate(_RELEASE_PATTERNS):
         match = pattern.match(text)

@@ -4,7 +4,7 @@ import mmap
 import os
 import struct
 import sys
-from typing import Collection, Optional
+from collections.abc import Collection
 
 from sundog.platforms.host_activity import IDLE_LOAD, HostActivity, ProcessActivity
 from sundog.solaris import process_contracts
@@ -122,7 +122,7 @@ class SolarisHostActivity(HostActivity):
     def read_os_release(self, run: Run) -> str:
         return run(("/usr/bin/uname", "-v"), timeout_s=QUERY_TIMEOUT_S).out.strip()
 
-    def read_memory(self, run: Run) -> Optional[tuple[int, int]]:
+    def read_memory(self, run: Run) -> tuple[int, int] | None:
         """`freemem` omits the cache of ZFS, which shrinks to `c_min` when programs need the memory."""
         lines = run(("/usr/bin/kstat", "-p", *_MEMORY), timeout_s=QUERY_TIMEOUT_S).out.splitlines()
         values = {name: value.strip() for name, _, value in (line.partition("\t") for line in lines)}

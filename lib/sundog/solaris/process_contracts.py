@@ -12,8 +12,9 @@ counts only if the contract's instance was set and not inherited, which takes a 
 import re
 import signal
 import sys
+from collections.abc import Collection, Mapping, Sequence
 from functools import lru_cache
-from typing import Collection, Mapping, NamedTuple, Optional, Sequence
+from typing import NamedTuple
 
 from sundog.directories import PRIVATE, RUN
 from sundog.fmris import split_fmri
@@ -46,7 +47,7 @@ class Contract(NamedTuple):
         return self.fmri == fmri and (self.zone_id == zone_id or self.zone_id == _read_exec_zone_id(fmri))
 
 
-def _read_exec_zone_id(fmri: str) -> Optional[int]:
+def _read_exec_zone_id(fmri: str) -> int | None:
     """Return the zone of an `exec` resource. The root of any other zone can give a contract the same FMRI."""
     if not fmri.startswith(_EXEC_INSTANCES):
         return None

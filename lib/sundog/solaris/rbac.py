@@ -5,7 +5,8 @@ import re
 import socket
 import struct
 import sys
-from typing import Any, Mapping, Optional, Sequence
+from collections.abc import Mapping, Sequence
+from typing import Any
 
 from sundog.errors import SundogError
 from sundog.messages import msg, strerror
@@ -22,21 +23,21 @@ def is_user_name(text: str) -> bool:
     return re.fullmatch(r"[A-Za-z0-9_][A-Za-z0-9_.@-]{0,63}", text) is not None
 
 
-def peer_uid(connection: Any) -> Optional[int]:
+def peer_uid(connection: Any) -> int | None:
     """Return the effective uid of the peer, or None if it is unknown or the peer is in another zone."""
     if sys.platform.startswith("sunos"):
         return ucred_uid(_libc(), connection.fileno())
     return int(struct.unpack("iII", connection.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))[1])
 
 
-@functools.lru_cache(maxsize=None)
+@functools.cache
 def _libc() -> Any:
     import ctypes
 
     return ctypes.CDLL("libc.so.1")
 
 
-def ucred_uid(libc: Any, descriptor: int) -> Optional[int]:
+def ucred_uid(libc: Any, descriptor: int) -> int | None:
     """Like `peer_uid`, with getpeerucred(3C) from `libc`."""
     import ctypes
 

@@ -7,7 +7,7 @@ sg3_utils(8)).
 import errno
 import os
 import re
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog.errors import SundogError
 from sundog.messages import msg
@@ -100,7 +100,7 @@ class ScsiDisk:
             raise self._to_error(result)
         return registered
 
-    def read_reservation(self, within_s: float) -> Optional[Reservation]:
+    def read_reservation(self, within_s: float) -> Reservation | None:
         """Return the disk's reservation, or None if it has none."""
         result = self._run_sg_persist(within_s, "--in", "--read-reservation")
         match = _RESERVATION.search(result.out)

@@ -1,8 +1,9 @@
 """Controls and queries SMF through svcs(1), svcadm(8), svcprop(1) and svccfg(8). It never waits for a state."""
 
 import os
+from collections.abc import Sequence
 from functools import lru_cache
-from typing import NamedTuple, Sequence
+from typing import NamedTuple
 
 from sundog.messages import msg
 from sundog.system import host_speed

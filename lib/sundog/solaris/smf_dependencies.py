@@ -5,7 +5,8 @@ for an offline instance, unless that requires something that only an administrat
 """
 
 import re
-from typing import Collection, NamedTuple, Optional
+from collections.abc import Collection
+from typing import NamedTuple
 
 from sundog.solaris import smf
 from sundog.system import host_speed
@@ -45,7 +46,7 @@ class DependencyGraph:
     def __init__(self, run: Run, fmris: Collection[str]) -> None:
         """Read the graph, with one svcs call for each level of offline instances. Raises CommandFailed."""
         self.instances: dict[str, ListedInstance] = {}
-        self._blockers: dict[str, Optional[Blocker]] = {}
+        self._blockers: dict[str, Blocker | None] = {}
         asked: set[str] = set()
         for _ in range(_MAX_LEVELS):
             asked.update(fmris)
@@ -62,7 +63,7 @@ class DependencyGraph:
                 if state in _UNDECIDED and entity not in asked
             }
 
-    def find_blocker(self, fmri: str) -> Optional[Blocker]:
+    def find_blocker(self, fmri: str) -> Blocker | None:
         """Return what keeps an instance from running, which may be the instance itself, or None if it runs."""
         if fmri not in self._blockers:
             status = self.instances[fmri].status
@@ -88,7 +89,7 @@ class DependencyGraph:
                 blockers += [blocker for each in by_entity for blocker in _require_any(each)]
         return blockers
 
-    def _evaluate_entity(self, entity: str, state: str) -> list[Optional[Blocker]]:
+    def _evaluate_entity(self, entity: str, state: str) -> list[Blocker | None]:
         """Return the result of `find_blocker` for each instance that the entity stands for."""
         if state not in _UNDECIDED:
             return [None if _is_running(state) else Blocker(entity, state)]
@@ -100,7 +101,7 @@ def _is_running(state: str) -> bool:
     return state in (smf.ONLINE, smf.DEGRADED)
 
 
-def _require_any(results: list[Optional[Blocker]]) -> list[Blocker]:
+def _require_any(results: list[Blocker | None]) -> list[Blocker]:
     """Return the most hopeful blocker of several alternatives, or none if one of them runs."""
     if None in results:
         return []

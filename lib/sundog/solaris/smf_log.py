@@ -8,9 +8,9 @@ that survives a reset of the host, and that also covers a method which SMF has k
 import io
 import os
 import re
+from collections.abc import Iterator
 from contextlib import suppress
 from time import localtime, mktime
-from typing import Iterator, Optional
 
 from sundog import runtime
 from sundog.platforms.service_manager import PROCESS, FailedRun
@@ -106,7 +106,7 @@ def find_latest_output(log: str) -> str:
     return _STARTD_LINE.sub("\n", log[max(starts, default=0) :])
 
 
-def _parse_runs(log: str) -> Iterator[tuple[FailedRun, Optional[int]]]:
+def _parse_runs(log: str) -> Iterator[tuple[FailedRun, int | None]]:
     """Yield each run that has ended, with its exit status if it has one."""
     method = ""
     output = ""

@@ -11,7 +11,8 @@ is missing, or once a state has changed without it, nothing is remembered.
 import os
 import threading
 import time
-from typing import Any, Callable, Generic, Mapping, NamedTuple, Optional, TypeVar
+from collections.abc import Callable, Mapping
+from typing import Any, NamedTuple
 
 from sundog.system.log import log
 
@@ -21,8 +22,6 @@ MAX_AGE_S = 30.0
 #: writes the file before it shows the change to its clients.
 SETTLE_S = 0.5
 
-Key = TypeVar("Key")
-State = TypeVar("State")
 FileVersion = tuple[int, int, int]
 
 
@@ -32,7 +31,7 @@ class Reading(NamedTuple):
     arguments: object
     result: Mapping[Any, Any]
     began_at: float
-    version: Optional[FileVersion]
+    version: FileVersion | None
     version_seen_at: float
 
     @property
@@ -40,18 +39,18 @@ class Reading(NamedTuple):
         return self.version is not None and self.began_at >= self.version_seen_at + SETTLE_S
 
 
-class SmfQueryCache(Generic[Key, State]):
+class SmfQueryCache[Key, State]:
     """The last result of one kind of query, which maps instances to states. It is thread-safe."""
 
     def __init__(self, path: str = REPOSITORY, clock: Callable[[], float] = time.monotonic) -> None:
         self._path = path
         self._clock = clock
         self._open_lock = threading.Lock()
-        self._fd: Optional[int] = None
+        self._fd: int | None = None
         self._last = Reading(None, {}, 0.0, None, 0.0)
         self._is_reliable = True
 
-    def recall(self, arguments: object = None) -> Optional[Mapping[Key, State]]:
+    def recall(self, arguments: object = None) -> Mapping[Key, State] | None:
         """Return the last result for these arguments if it is still valid, or else None. Never blocks."""
         last = self._last
         is_valid = self._is_reliable and self._is_unchanged(last, arguments)
@@ -94,7 +93,7 @@ class SmfQueryCache(Generic[Key, State]):
             if old_fd is not None:
                 os.close(old_fd)
 
-    def _read_version(self) -> Optional[FileVersion]:
+    def _read_version(self) -> FileVersion | None:
         if self._fd is None:
             return None
         try:

@@ -1,7 +1,8 @@
 """Runs svccfg(8) batches that create instances, and reports which subcommand failed."""
 
 import re
-from typing import AbstractSet, Sequence
+from collections.abc import Sequence
+from collections.abc import Set as AbstractSet
 
 from sundog.errors import SundogError
 from sundog.messages import msg

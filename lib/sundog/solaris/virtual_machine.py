@@ -6,7 +6,6 @@ virtinfo(8). Linux has none of these interfaces and counts as physical; Sundog r
 
 import os
 import re
-from typing import Optional
 
 from sundog.config.hypervisors import KVM, VMWARE, VirtualMachine
 from sundog.errors import SundogError
@@ -56,7 +55,7 @@ def read_system_uuid(run: Run) -> str:
         return ""
 
 
-def detect_virtual_machine(run: Run) -> Optional[VirtualMachine]:
+def detect_virtual_machine(run: Run) -> VirtualMachine | None:
     """Return what kind of virtual machine this host is, or None if nothing shows that it is one.
 
     Raises SundogError if a command gives no answer, because the host may then be either.

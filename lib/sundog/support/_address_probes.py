@@ -5,9 +5,9 @@ A guest may drop pings, and a zone may be in a network to which its host has no 
 
 import socket
 import time
+from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
-from typing import Sequence
 
 from sundog.control.replies.inventory import HostZone
 from sundog.errors import SundogError

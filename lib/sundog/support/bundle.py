@@ -10,8 +10,9 @@ import re
 import tarfile
 import tempfile
 import time
+from collections.abc import Callable, Mapping
 from contextlib import closing
-from typing import TYPE_CHECKING, Any, Callable, Mapping
+from typing import TYPE_CHECKING, Any
 
 from sundog import platforms
 from sundog.control.replies.status import ClusterStatus

@@ -1,7 +1,8 @@
 """Queries other nodes directly, for root on a node whose coordinator is down or outside the cluster."""
 
 import os
-from typing import Any, Mapping, Optional
+from collections.abc import Mapping
+from typing import Any
 
 from sundog import runtime
 from sundog.control._legacy_replies import add_missing_fields
@@ -36,7 +37,7 @@ def fetch_status(node: str = "") -> Answer:
     return dict(add_missing_fields(reply)["status"])
 
 
-def fetch_member_status(control: str) -> Optional[Answer]:
+def fetch_member_status(control: str) -> Answer | None:
     """Return the status of a node that is in the cluster, or None if there is none to be reached."""
     try:
         return fetch_status() if can_query_peers(control) else None

@@ -2,8 +2,9 @@
 
 import os
 import time
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
-from typing import Any, Iterator, Mapping, Sequence
+from typing import Any
 
 import click
 

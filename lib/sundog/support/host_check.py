@@ -1,7 +1,7 @@
 """Checks whether this host can be a node, for `sundog check --here` and the operation `check-host`."""
 
 import os
-from typing import Any, NamedTuple, Optional
+from typing import Any, NamedTuple
 
 from sundog import platforms
 from sundog.config.load import ValidationResult, validate_file
@@ -43,7 +43,7 @@ class HostCheckResult(NamedTuple):
         return msg("this host {can}: {count} requirements were checked", can=can, count=len(self.assumptions))
 
 
-def check_host(cluster: Optional[Cluster]) -> HostCheckResult:
+def check_host(cluster: Cluster | None) -> HostCheckResult:
     """Check this host as a node of `cluster` or, if there is no configuration yet, for every resource type."""
     from sundog.support.host import requirements
 

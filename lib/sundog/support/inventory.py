@@ -4,8 +4,9 @@ The operation `inventory` calls this in a child process. Nothing on the host is 
 has an error, so that nobody mistakes it for an empty one.
 """
 
+from collections.abc import Callable, Sequence
 from contextlib import suppress
-from typing import Any, Callable, Sequence
+from typing import Any
 
 from sundog import platforms
 from sundog.control.replies.inventory import HostAddress, HostPool, HostZone

@@ -10,7 +10,7 @@ import pwd
 import sys
 import threading
 import time
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog.directories import PRIVATE, RUN
 from sundog.errors import ConfigProblem, SundogError
@@ -33,7 +33,7 @@ class _Lookup(threading.Thread):
     def __init__(self, user: str) -> None:
         super().__init__(name=user, daemon=True)
         self.began_at = time.monotonic()
-        self.entry: Optional[pwd.struct_passwd] = None
+        self.entry: pwd.struct_passwd | None = None
 
     def run(self) -> None:
         with contextlib.suppress(KeyError):
@@ -74,7 +74,7 @@ def find_user(user: str) -> pwd.struct_passwd:
     return lookup.entry
 
 
-def recall_user(user: str) -> Optional[pwd.struct_passwd]:
+def recall_user(user: str) -> pwd.struct_passwd | None:
     """Return the entry with which the user has last run a command, or None."""
     login = _read_login(user)
     return None if login is None else login.entry
@@ -117,7 +117,7 @@ def build_login(user: str, locale: str) -> list[str]:
     return [sys.executable, "-IS", LOGIN_SCRIPT, os.path.join(DIRECTORY, user), locale]
 
 
-def _read_login(user: str) -> Optional[_Login]:
+def _read_login(user: str) -> _Login | None:
     with contextlib.suppress(OSError, ValueError), open(os.path.join(DIRECTORY, user), "rb") as file:
         uid, gid, groups, home, *_ = os.fsdecode(file.read()).split("\n")
         entry = pwd.struct_passwd((user, "x", int(uid), int(gid), "", home, ""))

@@ -4,12 +4,11 @@ A command has answered if it has succeeded, or has ended by itself with a messag
 such pool". Whatever else it has printed may be incomplete.
 """
 
-from typing import Sized, TypeVar
+from collections.abc import Sized
 
 from sundog.messages import msg
 from sundog.system.run import CommandFailed, CommandResult, describe_command
 
-Rows = TypeVar("Rows", bound=Sized)
 #: The errors of zfs(8) for a path that is missing, or is not on ZFS (libzfs_util.c, zfs_path_to_zhandle).
 NO_DATASET_AT_PATH = ("not a ZFS", "No such file", "Not a directory", "does not exist")
 
@@ -33,7 +32,7 @@ def require_answer(result: CommandResult, *known_errors: str) -> CommandResult:
     return result
 
 
-def require_rows(result: CommandResult, rows: Rows) -> Rows:
+def require_rows[Rows: Sized](result: CommandResult, rows: Rows) -> Rows:
     """Return the rows of a listing. Raises CommandFailed if there is output, and no row of it was understood."""
     if not rows and result.out.strip():
         error = CommandFailed(result)

@@ -23,7 +23,7 @@ from sundog.text_encodings import JAPANESE_ENCODINGS
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from typing import Iterable, Iterator
+    from collections.abc import Iterable, Iterator
 
 DIRECTORY = "/etc/sundog"
 REMOVED = "(removed)"

@@ -1,6 +1,7 @@
 """The functions that follow one kind of event of a component."""
 
-from typing import Callable, TypeVar
+from collections.abc import Callable
+from typing import TypeVar
 
 _Listener = TypeVar("_Listener", bound=Callable[..., None])
 

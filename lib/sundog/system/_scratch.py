@@ -3,13 +3,12 @@
 import contextlib
 import os
 import tempfile
-from typing import Optional
 
 _SPARE_DIRECTORIES = ("/var/run", "/var/tmp")
 _MIN_FREE_BYTES = 16 << 20
 
 
-def find_scratch_directory() -> Optional[str]:
+def find_scratch_directory() -> str | None:
     """Return the first writable directory that has space now, or None, with which `tempfile` uses its default."""
     for directory in (tempfile.gettempdir(), *_SPARE_DIRECTORIES):
         with contextlib.suppress(OSError):

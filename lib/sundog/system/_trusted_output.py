@@ -3,7 +3,8 @@
 Never pass text of a zone or of an application's user: the result would confirm a guess (_secret_scope.py).
 """
 
-from typing import TYPE_CHECKING, Iterable, Union
+from collections.abc import Iterable
+from typing import TYPE_CHECKING
 
 from sundog.system._known_secrets import quote_safely
 from sundog.system._secret_scope import all_secrets
@@ -13,7 +14,7 @@ if TYPE_CHECKING:
     from sundog.system.run import CommandResult
 
 
-def quote_trusted(output: Union[str, bytes], limit: int = DEFAULT_LIMIT, secrets: Iterable[str] = ()) -> str:
+def quote_trusted(output: str | bytes, limit: int = DEFAULT_LIMIT, secrets: Iterable[str] = ()) -> str:
     with all_secrets():
         return quote_safely(output, limit, secrets)
 

@@ -13,7 +13,7 @@ Parsing multiplies the size of a text by up to 80. The limits are chosen so that
 """
 
 import os
-from typing import Iterator, Optional, Sequence
+from collections.abc import Iterator, Sequence
 
 from sundog.errors import SundogError
 from sundog.messages import msg
@@ -86,7 +86,7 @@ class HostListing(Reply):
 _ASK_ZONES = ("svcs", "svcprop")
 
 
-def find_limits(argv: Sequence[str], most: Optional[int] = None) -> type[Reply]:
+def find_limits(argv: Sequence[str], most: int | None = None) -> type[Reply]:
     """Return the class with the limits of a command. `most` is the argument of `run`."""
     if isinstance(argv, Reply):
         return type(argv)

@@ -7,7 +7,8 @@ import contextlib
 import errno
 import os
 import stat
-from typing import Iterator, NamedTuple, Optional
+from collections.abc import Iterator
+from typing import NamedTuple
 
 from sundog.messages import msg
 from sundog.system._untrusted import START_BYTES
@@ -116,7 +117,7 @@ def _look_up(path: str, follows_last: bool, uid: int = 0) -> Iterator[_Entry]:
     links = 0
     with contextlib.ExitStack() as stack, _naming(path):
 
-        def enter(name: str, parent: Optional[int] = None) -> int:
+        def enter(name: str, parent: int | None = None) -> int:
             fd = os.open(name, _DIRECTORY_FLAGS, dir_fd=parent)
             stack.callback(os.close, fd)
             return fd

@@ -5,7 +5,7 @@ These commands take a number for the ID of a zone before they try it as a name (
 """
 
 import re
-from typing import Iterable
+from collections.abc import Iterable
 
 from sundog.system.run import CommandFailed, Run
 

@@ -8,7 +8,8 @@ import errno
 import fcntl
 import os
 import threading
-from typing import BinaryIO, Iterator
+from collections.abc import Iterator
+from typing import BinaryIO
 
 from sundog.errors import ConfigProblem
 

@@ -31,7 +31,8 @@ import time
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from typing import Any, Callable, Sequence
+    from collections.abc import Callable, Sequence
+    from typing import Any
 
 SERVICE = b"sundog"
 #: The exit status that a shell uses for a command that cannot be executed.

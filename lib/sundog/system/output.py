@@ -4,7 +4,7 @@ import errno
 import io
 import os
 import sys
-from typing import Callable
+from collections.abc import Callable
 
 from sundog.system.log import log
 

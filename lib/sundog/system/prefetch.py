@@ -7,7 +7,8 @@ is needed: its result would be old, or cut off where its output filled the pipe.
 
 import contextlib
 import time
-from typing import Any, Callable, Optional, Sequence
+from collections.abc import Callable, Sequence
+from typing import Any
 
 from sundog.system import process
 from sundog.system.run import CommandNotRun, CommandResult, Run, run, spawn, start_command
@@ -51,7 +52,7 @@ class Prefetcher:
     def _is_over(self) -> bool:
         return time.monotonic() >= self._abandon_at
 
-    def _spawn(self, argv: Sequence[str], stdin: Optional[int], out: int, err: int) -> int:
+    def _spawn(self, argv: Sequence[str], stdin: int | None, out: int, err: int) -> int:
         self._pids[tuple(argv)] = spawn(argv, stdin, out, err)
         return self._pids[tuple(argv)]
 

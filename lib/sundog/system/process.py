@@ -9,14 +9,15 @@ import os
 import signal
 import threading
 import time
-from typing import Any, Mapping, Optional, Protocol, Sequence
+from collections.abc import Mapping, Sequence
+from typing import Any, Protocol
 
 from sundog.system.realtime import child_spawn_options, restore_child_class
 
 #: An entry of passwd(5), as the pwd module returns it.
 Account = Any
 #: The standard input (None: /dev/null), output and error of a process.
-Streams = Sequence[Optional[int]]
+Streams = Sequence[int | None]
 FOREVER = float("inf")
 _FIRST_PAUSE_S = 0.001
 _LONGEST_PAUSE_S = 0.02
@@ -30,17 +31,17 @@ class ProcessStarter(Protocol):
         argv: Sequence[str],
         environment: Mapping[str, str],
         streams: Streams,
-        user: Optional[Account],
-        folder: Optional[str],
+        user: Account | None,
+        folder: str | None,
     ) -> int: ...
 
     def is_parent_of(self, pid: int) -> bool: ...
 
-    def wait(self, pid: int, within_s: float) -> Optional[int]: ...
+    def wait(self, pid: int, within_s: float) -> int | None: ...
 
 
 #: Set by spawner.enable.
-spawner: Optional[ProcessStarter] = None
+spawner: ProcessStarter | None = None
 
 
 def open_pipe() -> tuple[int, int]:
@@ -57,7 +58,7 @@ def kill_group(pid: int) -> None:
         pass
 
 
-def start(argv: Sequence[str], environment: Mapping[str, str], streams: Optional[Streams] = None) -> int:
+def start(argv: Sequence[str], environment: Mapping[str, str], streams: Streams | None = None) -> int:
     """Start `argv` in its own process group, outside the real-time class, and return its pid. Raises OSError.
 
     Without `streams`, the child inherits the streams of this process.
@@ -85,7 +86,7 @@ def start(argv: Sequence[str], environment: Mapping[str, str], streams: Optional
 
 
 def start_as(
-    user: Account, folder: str, argv: Sequence[str], environment: Mapping[str, str], streams: Optional[Streams] = None
+    user: Account, folder: str, argv: Sequence[str], environment: Mapping[str, str], streams: Streams | None = None
 ) -> int:
     """Like `start`, but with the ids and groups of `user`, in the directory `folder` and in its own session."""
     if spawner is not None:
@@ -110,7 +111,7 @@ def start_as(
     return child.pid
 
 
-def wait(pid: int, within_s: float = FOREVER) -> Optional[int]:
+def wait(pid: int, within_s: float = FOREVER) -> int | None:
     """Wait for a process. Return its exit status, the negated number of the signal that killed it, or None on timeout.
 
     The pid is no longer valid once a status has been returned.

@@ -2,7 +2,7 @@
 
 import os
 import struct
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog.messages import msg
 
@@ -19,7 +19,7 @@ class Usage(NamedTuple):
     runs: int
 
 
-def read_usage(pid: int, proc: str = "/proc") -> Optional[Usage]:
+def read_usage(pid: int, proc: str = "/proc") -> Usage | None:
     """Return the usage of a process, or None if it has exited. Raises OSError if the system does not report it."""
     directory = f"{proc}/{pid}"
     try:

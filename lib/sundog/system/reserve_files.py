@@ -6,8 +6,9 @@ goes first, because a snapshot may hold the others. daemon/_vote_file/disk_space
 
 import errno
 import os
+from collections.abc import Callable
 from contextlib import suppress
-from typing import Callable, TypeVar
+from typing import TypeVar
 
 from sundog import runtime
 

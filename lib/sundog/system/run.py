@@ -9,7 +9,8 @@ import os
 import select
 import signal
 import time
-from typing import Callable, Mapping, NamedTuple, Optional, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from typing import NamedTuple
 
 from sundog.errors import CHECK_MEMORY, SundogError
 from sundog.messages import msg, strerror
@@ -62,7 +63,7 @@ class CommandResult(NamedTuple):
 Run = Callable[..., CommandResult]
 #: Starts a command in its own process group. Takes argv and the descriptors of input (None: no input), output and
 #: error.
-Start = Callable[[Sequence[str], Optional[int], int, int], int]
+Start = Callable[[Sequence[str], int | None, int, int], int]
 
 
 def describe_command(argv: Sequence[str]) -> str:
@@ -109,10 +110,10 @@ def run(
     argv: Sequence[str],
     *,
     timeout_s: float,
-    input: Optional[str] = None,
+    input: str | None = None,
     over: Callable[[], bool] = never_cancelled,
-    start: Optional[Start] = None,
-    most: Optional[int] = None,
+    start: Start | None = None,
+    most: int | None = None,
 ) -> CommandResult:
     """Run `argv` and return its result. After `timeout_s` the command is killed together with its process group.
 
@@ -129,10 +130,10 @@ def start_command(
     argv: Sequence[str],
     *,
     timeout_s: float,
-    input: Optional[str] = None,
+    input: str | None = None,
     over: Callable[[], bool] = never_cancelled,
-    start: Optional[Start] = None,
-    most: Optional[int] = None,
+    start: Start | None = None,
+    most: int | None = None,
 ) -> Callable[[], CommandResult]:
     """Start a command as `run` does. Return a function that waits for the result and must be called exactly once."""
     started_at = time.monotonic()
@@ -218,7 +219,7 @@ def _start_error(command: str, error: OSError) -> CommandNotRun:
 
 
 def spawn(
-    argv: Sequence[str], stdin: Optional[int], out: int, err: int, environment: Mapping[str, str] = ENVIRONMENT
+    argv: Sequence[str], stdin: int | None, out: int, err: int, environment: Mapping[str, str] = ENVIRONMENT
 ) -> int:
     """Start `argv` in its own process group, and return its pid for system/process.py to wait on. Raises OSError."""
     return process.start(argv, environment, (stdin, out, err))
@@ -232,10 +233,10 @@ class RunningCommand:
         pid: int,
         argv: Sequence[str],
         output: dict[int, list[bytes]],
-        feed: Optional[int],
+        feed: int | None,
         text: bytes,
         over: Callable[[], bool],
-        most: Optional[int] = None,
+        most: int | None = None,
     ) -> None:
         self.pid = pid
         self.argv = argv

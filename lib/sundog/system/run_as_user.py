@@ -5,7 +5,8 @@ The command gets the environment that SMF gives its methods, not the one in whic
 
 import os
 import pwd
-from typing import Any, Mapping, Optional, Sequence
+from collections.abc import Mapping, Sequence
+from typing import Any
 
 from sundog.system import _accounts, _untrusted, process
 from sundog.system.run import CommandResult, run, spawn
@@ -21,7 +22,7 @@ def start_as(
     folder: str,
     argv: Sequence[str],
     environment: Mapping[str, str],
-    streams: Optional[process.Streams] = None,
+    streams: process.Streams | None = None,
 ) -> int:
     """Start a command as `user`, in the user's project and with the user's privileges, as after a login. Return its
     pid.
@@ -33,7 +34,7 @@ def start_as(
     return process.start_as(own, folder, [*_accounts.build_login(user.pw_name, locale), *argv], environment, streams)
 
 
-def spawn_as(user: Any, argv: Sequence[str], stdin: Optional[int], out: int, err: int) -> int:
+def spawn_as(user: Any, argv: Sequence[str], stdin: int | None, out: int, err: int) -> int:
     """Start a command as `run_as` does, and return its pid. Raises OSError."""
     if user is None:
         return spawn(argv, stdin, out, err, {"PATH": PATH})
@@ -47,7 +48,7 @@ def run_as(user: Any, argv: Sequence[str], *, timeout_s: float) -> CommandResult
     Only the ends of the output are kept, unless `argv` has other limits (system/_untrusted.py).
     """
 
-    def start(args: Sequence[str], stdin: Optional[int], out: int, err: int) -> int:
+    def start(args: Sequence[str], stdin: int | None, out: int, err: int) -> int:
         return spawn_as(user, args, stdin, out, err)
 
     return run(argv, timeout_s=timeout_s, start=start, most=MAX_OUTPUT_BYTES)

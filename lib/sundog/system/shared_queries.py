@@ -6,7 +6,8 @@ caller that is alone does not wait. The slower the host, the more callers share 
 """
 
 import threading
-from typing import Any, Callable, Hashable, Optional, Sequence, TypeVar
+from collections.abc import Callable, Hashable, Sequence
+from typing import Any, TypeVar
 
 from sundog.errors import SundogError
 from sundog.system import host_speed
@@ -27,7 +28,7 @@ class _Batch:
         self.subjects: set[str] = set()
         self.finished = threading.Event()
         self.answer: Any = None
-        self.error: Optional[BaseException] = None
+        self.error: BaseException | None = None
 
 
 class SharedQueries:
@@ -75,7 +76,7 @@ class SharedQueries:
         batch.finished.set()
 
 
-def ask_together(run: Run, query: Callable[[Run, Sequence[str]], Answer], subjects: Sequence[str]) -> Answer:
+def ask_together[Answer](run: Run, query: Callable[[Run, Sequence[str]], Answer], subjects: Sequence[str]) -> Answer:
     """Return `query(run, subjects)`. If `run` is shared, the answer may cover the subjects of other callers too."""
     if not isinstance(run, SharedQueries):
         return query(run, subjects)

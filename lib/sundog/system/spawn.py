@@ -7,7 +7,7 @@ other threads for that long, so daemons use a spawner.
 
 import ctypes
 import os
-from typing import Iterable, Mapping, Optional, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 
 _LIBC = ctypes.CDLL(None)
 _OBJECT_BYTES = 1024  # larger than any object in spawn.h and signal.h
@@ -22,9 +22,9 @@ def posix_spawn(
     argv: Sequence[str],
     environment: Mapping[str, str],
     *,
-    ends: Sequence[Optional[int]],
+    ends: Sequence[int | None],
     sigdef: Iterable[int],
-    scheduler: Optional[tuple[int, os.sched_param]] = None,
+    scheduler: tuple[int, os.sched_param] | None = None,
 ) -> int:
     """Start `path` in its own process group, and return its pid. Raises OSError.
 

@@ -19,7 +19,7 @@ import socket
 import sys
 import threading
 import time
-from typing import Mapping, Optional, Sequence
+from collections.abc import Mapping, Sequence
 
 from sundog.messages import msg
 from sundog.system import process, spawn, spawner_main
@@ -53,8 +53,8 @@ class Spawner:
     def __init__(self) -> None:
         self.pid = 0
         self._lock = threading.Lock()  # protects `pid` and `_control`
-        self._control: Optional[socket.socket] = None
-        self._statuses: dict[int, Optional[socket.socket]] = {}  # by pid; None if the command's spawner has died
+        self._control: socket.socket | None = None
+        self._statuses: dict[int, socket.socket | None] = {}  # by pid; None if the command's spawner has died
         self._continued_at = 0.0
 
     def ensure_running(self) -> None:
@@ -76,9 +76,9 @@ class Spawner:
         self,
         argv: Sequence[str],
         environment: Mapping[str, str],
-        streams: Sequence[Optional[int]],
-        user: Optional[process.Account],
-        folder: Optional[str],
+        streams: Sequence[int | None],
+        user: process.Account | None,
+        folder: str | None,
     ) -> int:
         """Start a command as system/process.py does, and return its pid. Raises OSError."""
         scheduler = child_spawn_options().get("scheduler")
@@ -105,7 +105,7 @@ class Spawner:
     def is_parent_of(self, pid: int) -> bool:
         return pid in self._statuses
 
-    def wait(self, pid: int, within_s: float) -> Optional[int]:
+    def wait(self, pid: int, within_s: float) -> int | None:
         """Wait for a command as system/process.py does. Return its exit code, or None on timeout."""
         deadline = time.monotonic() + within_s
         while True:
@@ -119,7 +119,7 @@ class Spawner:
             if not remaining_s:
                 return None
 
-    def _exit_code(self, pid: int, within_s: float) -> Optional[int]:
+    def _exit_code(self, pid: int, within_s: float) -> int | None:
         status = self._statuses[pid]
         if status is None:
             # An orphan may finish its work, but its exit code is lost.
@@ -226,7 +226,7 @@ def _is_readable(sock: socket.socket, within_s: float) -> bool:
     return bool(poll.poll(within_s * 1000))
 
 
-def _receive_number(sock: socket.socket) -> Optional[int]:
+def _receive_number(sock: socket.socket) -> int | None:
     """Receive a number, or return None if the peer closed the socket without sending one."""
     try:
         raw = sock.recv(spawner_main.NUMBER_BYTES)

@@ -71,8 +71,8 @@ class SpawnServer:
 
     def __init__(self) -> None:
         self._control = _socket.socket(_socket.AF_UNIX, _socket.SOCK_STREAM, 0, 0)
-        self._running: "dict[int, int]" = {}  # pid -> its status socket
-        self._reported: "dict[int, int]" = {}  # status socket -> pid of a child that has exited
+        self._running: dict[int, int] = {}  # pid -> its status socket
+        self._reported: dict[int, int] = {}  # status socket -> pid of a child that has exited
         self._wakeup, wake = os.pipe()
         os.set_blocking(wake, False)
         _signal.set_wakeup_fd(wake, warn_on_full_buffer=False)

@@ -4,7 +4,7 @@ This process started the commands, so there is one list for the whole process. T
 removed from the list before it is waited for, so no two threads wait for the same pid.
 """
 
-from typing import Sequence
+from collections.abc import Sequence
 
 from sundog.system import process
 

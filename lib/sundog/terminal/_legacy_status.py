@@ -6,7 +6,8 @@ health.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Iterable, Mapping
+from collections.abc import Iterable, Mapping
+from typing import TYPE_CHECKING
 
 from sundog.control._legacy_replies import scope_of
 from sundog.control.client import Control

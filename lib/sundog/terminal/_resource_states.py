@@ -5,7 +5,7 @@ console/static/base/zones.js has the same rules, and the tests of both share one
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Optional
+from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from sundog.control.replies.groups import GroupStatus, ResourceRow, ServiceStatus, StoppedResource
@@ -15,7 +15,7 @@ FAILED = "failed"
 _SETTLED_FAILURES = ("unhealthy", "offline", "down")
 
 
-def label_instance(reported: str, stop: Optional[StoppedResource] = None) -> str:
+def label_instance(reported: str, stop: StoppedResource | None = None) -> str:
     """Return the word for a state of SMF, whose `maintenance` means planned work everywhere else in Sundog."""
     if reported == "maintenance":
         return FAILED

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Sequence, Union
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
 
 from sundog.control.maintenance_scope import is_about
 from sundog.messages import msg
@@ -16,7 +17,7 @@ if TYPE_CHECKING:
 MAX_NAMES = 6
 
 
-def smf_setup_failure_lines(answer: Union[ClusterStatus, ApplyReply]) -> list[str]:
+def smf_setup_failure_lines(answer: ClusterStatus | ApplyReply) -> list[str]:
     """Describe the SMF setup failures in a status or an apply reply.
 
     Groups with the same node and cause share a line.

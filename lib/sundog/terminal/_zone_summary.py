@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections import Counter
-from typing import TYPE_CHECKING, Collection, Optional
+from collections.abc import Collection
+from typing import TYPE_CHECKING
 
 from sundog.messages import join, msg
 from sundog.terminal import formatting
@@ -18,7 +19,7 @@ _MAX_ROWS = 10
 
 
 def zone_lines(
-    status: ClusterStatus, page: formatting.TerminalSize, every: bool, zones: Optional[Collection[str]]
+    status: ClusterStatus, page: formatting.TerminalSize, every: bool, zones: Collection[str] | None
 ) -> list[str]:
     """`zones` has the GROUP.RESOURCE of each zone to show, or is None for all."""
     rows = sorted(

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from datetime import datetime, timezone
-from typing import TYPE_CHECKING, Mapping, Optional
+from collections.abc import Mapping
+from datetime import UTC, datetime
+from typing import TYPE_CHECKING
 
 from sundog.durations import format_seconds
 from sundog.messages import join, msg, msg_in
@@ -59,13 +60,11 @@ def _has_passed(drill: NodeDrillInfo) -> bool:
 
 def _row(group: str, node: str, drill: NodeDrillInfo) -> Row:
     last = drill["last"]
-    ended = (
-        formatting.format_clock_time(datetime.fromtimestamp(last["ended"], timezone.utc).isoformat()) if last else "-"
-    )
+    ended = formatting.format_clock_time(datetime.fromtimestamp(last["ended"], UTC).isoformat()) if last else "-"
     return group, node, ended, "running" if drill["running"] else _describe_result(last)
 
 
-def _describe_result(result: Optional[DrillResultInfo]) -> str:
+def _describe_result(result: DrillResultInfo | None) -> str:
     if result is None:
         return "-"
     if result["outcome"] != "passed":

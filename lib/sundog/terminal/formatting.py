@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import re
 import sys
-from datetime import date, datetime, timezone
-from functools import lru_cache
-from typing import TYPE_CHECKING, Any, Collection, Iterator, Mapping, NamedTuple, Optional, Sequence, cast
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from datetime import UTC, date, datetime
+from functools import cache
+from typing import TYPE_CHECKING, Any, NamedTuple, cast
 
 from sundog.durations import format_duration
 from sundog.language import current_language
@@ -95,7 +96,7 @@ def terminal_size() -> TerminalSize:
     return TerminalSize(*shutil.get_terminal_size())
 
 
-def table(head: Row, rows: Sequence[Row], on: Optional[TerminalSize] = None, cut: bool = False) -> str:
+def table(head: Row, rows: Sequence[Row], on: TerminalSize | None = None, cut: bool = False) -> str:
     """Format a table with aligned columns. With `cut`, the last column is truncated instead of wrapped."""
     language = current_language()
     rows = [
@@ -152,7 +153,7 @@ def colour_state(cell: str) -> str:
     return coloured(cell, colour) if colour else cell
 
 
-@lru_cache(maxsize=None)
+@cache
 def _colours_by_word(language: str) -> dict[str, str]:
     return {translate(word(state), language): colour for state, colour in COLOURS.items()}
 
@@ -192,7 +193,7 @@ def format_age(seconds: Any) -> str:
     return format_duration(seconds) if isinstance(seconds, (int, float)) else "-"
 
 
-def format_clock_time(instant: Optional[str]) -> str:
+def format_clock_time(instant: str | None) -> str:
     """Format an ISO time in this host's time zone, as 12:03:10, with the date if it is not today."""
     try:
         at = datetime.fromisoformat(instant or "").astimezone()
@@ -203,8 +204,8 @@ def format_clock_time(instant: Optional[str]) -> str:
     return time.isoformat("seconds") if day == date.today() else f"{day} {time.isoformat('minutes')}"
 
 
-def groups_by_owner(status: ClusterStatus) -> dict[Optional[str], list[str]]:
-    by_owner: dict[Optional[str], list[str]] = {}
+def groups_by_owner(status: ClusterStatus) -> dict[str | None, list[str]]:
+    by_owner: dict[str | None, list[str]] = {}
     for name, group in status["groups"].items():
         for node in active_nodes(group):
             by_owner.setdefault(node, []).append(name)
@@ -407,7 +408,7 @@ def describe_stop(stop: StoppedResource, name: str) -> str:
     template = (
         msg("halted at {time}, during a suspension by {user}") if stop["halted"] else msg("stopped by {user} at {time}")
     )
-    time = format_clock_time(datetime.fromtimestamp(stop["since"], timezone.utc).isoformat())
+    time = format_clock_time(datetime.fromtimestamp(stop["since"], UTC).isoformat())
     return printable(join(": ", filter(None, (template.format(user=stop["by"], time=time), stop["reason"]))))
 
 

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Callable, Iterable, Mapping, Optional
+from collections.abc import Callable, Iterable, Mapping
+from typing import TYPE_CHECKING
 
 from sundog.durations import format_seconds
 from sundog.health._kept_data import describe_kept, sort_newest_first
@@ -40,7 +41,7 @@ _LAST_CONDITIONS = {
 }
 
 
-def format_table(replicas: Iterable[ReplicaInfo], page: Optional[TerminalSize] = None) -> str:
+def format_table(replicas: Iterable[ReplicaInfo], page: TerminalSize | None = None) -> str:
     """Return a table with a row for each copy."""
     rows = [_copy_row(replica, node) for replica in replicas for node in replica["copies"]]
     return formatting.table(COLUMNS, rows, page)
@@ -103,11 +104,11 @@ def describe_full_copy(progress: FullCopyInfo, has_bar: bool = True) -> str:
     return f"[{'#' * (percent * BAR_WIDTH // 100):.<{BAR_WIDTH}}] {amount}" if has_bar else amount
 
 
-def format_lag(lag_s: Optional[float]) -> str:
+def format_lag(lag_s: float | None) -> str:
     return format_seconds(lag_s, 1) if lag_s is not None and lag_s < 60 else formatting.format_age(lag_s)
 
 
-def format_size(count: Optional[int]) -> str:
+def format_size(count: int | None) -> str:
     return "-" if count is None else format_bytes(count)
 
 

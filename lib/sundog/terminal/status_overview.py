@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from datetime import datetime, timezone
-from typing import TYPE_CHECKING, Collection, Iterable, Mapping, Optional, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from datetime import UTC, datetime
+from typing import TYPE_CHECKING
 
 from sundog import platforms
 from sundog.control._legacy_replies import scope_of
@@ -40,7 +41,7 @@ def render_overview(
     page: TerminalSize,
     every: bool = False,
     remote: bool = False,
-    zones: Optional[Collection[str]] = None,
+    zones: Collection[str] | None = None,
 ) -> str:
     """Render the status.
 
@@ -260,7 +261,7 @@ def version_lines(status: ClusterStatus) -> list[str]:
 
 def format_time(seconds: float) -> str:
     """Format a Unix time in this host's time zone."""
-    return formatting.format_clock_time(datetime.fromtimestamp(seconds, timezone.utc).isoformat())
+    return formatting.format_clock_time(datetime.fromtimestamp(seconds, UTC).isoformat())
 
 
 def node_table_rows(status: ClusterStatus, on: TerminalSize) -> list[formatting.Row]:

@@ -6,7 +6,7 @@ The private network is an etherstub with two VNICs. One has the address, and the
 import glob
 import os
 import time
-from typing import Sequence
+from collections.abc import Sequence
 
 from sundog import polling
 from sundog.config.fields import Cidr

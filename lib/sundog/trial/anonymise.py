@@ -5,7 +5,8 @@ The same name always gets the same placeholder.
 
 import re
 import socket
-from typing import Collection, Iterable, Match, Pattern
+from collections.abc import Collection, Iterable
+from re import Match, Pattern
 
 #: Names that are the same on every host.
 COMMON_NAMES = frozenset(("root", "global", "rpool", "lo0", "localhost", "nobody", "daemon"))

@@ -5,7 +5,6 @@ import fcntl
 import glob
 import json
 import os
-from typing import Optional
 
 from sundog.atomic_files import TEMP_SUFFIX, write_atomically
 from sundog.errors import SundogError
@@ -48,7 +47,7 @@ class CreatedObjects:
     def __init__(self, folder: str = TRIAL_DIRECTORY) -> None:
         self.folder = folder
         self.path = f"{folder}/made"
-        self.lock: Optional[int] = None
+        self.lock: int | None = None
         self.things: dict[str, str] = {}
 
     def open(self) -> None:

@@ -5,8 +5,9 @@ Ctrl-C kills the running command.
 
 import contextlib
 import threading
+from collections.abc import Callable, Iterator, Sequence
 from functools import partial
-from typing import Any, Callable, Iterator, Optional, Sequence
+from typing import Any
 
 from sundog.system.run import CommandNotRun, CommandResult, Run, never_cancelled, observers
 from sundog.system.run import run as run_command
@@ -27,7 +28,7 @@ class CommandRecorder:
     Once `ended` is set, the running command is killed and no other is started.
     """
 
-    def __init__(self, run: Optional[Run] = None) -> None:
+    def __init__(self, run: Run | None = None) -> None:
         self.kept: list[CommandResult] = []
         self.ended = self.finishing = False
         # returns True if nothing can succeed any more, which also kills the running command
@@ -50,7 +51,7 @@ class CommandRecorder:
         self.ended = False
 
     def __call__(
-        self, argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None, **more: Any
+        self, argv: Sequence[str], *, timeout_s: float, input: str | None = None, **more: Any
     ) -> CommandResult:
         """Run a command and record its result. Raises Ended, CommandNotRun."""
         if self.ended:

@@ -10,7 +10,8 @@ import json
 import os
 import shutil
 import signal
-from typing import Any, Callable, Optional
+from collections.abc import Callable
+from typing import Any
 
 from sundog import polling
 from sundog.config.install import DIRECTORY, FILE, FILES_SUBDIR, PREVIOUS_SUBDIR
@@ -292,7 +293,7 @@ class TrialCoordinator:
         with open(STARTS, encoding="ascii") as file:
             return [int(word) for word in file.read().split()]
 
-    def _incarnation(self) -> Optional[str]:
+    def _incarnation(self) -> str | None:
         with contextlib.suppress(FileNotFoundError), open(f"{RUN}/incarnation", encoding="ascii") as file:
             return file.read()
         return None

@@ -3,7 +3,7 @@
 import os
 import platform
 import shlex
-from typing import Any, Optional, Union
+from typing import Any
 
 from sundog.drill.zone_copy import copy_name
 from sundog.errors import SundogError
@@ -25,8 +25,8 @@ _STATE_LABELS = {"online": msg("online"), "offline": msg("offline"), "unknown": 
 CLEAN_COMMAND = "sundog trial --clean"
 #: With less free space than this, ZFS stops writing.
 MIN_FREE_BYTES = 1 << 20
-Thing = Union[pool.TrialPool, zone.TrialZone, address.TrialAddress]
-Removable = Union[Thing, failover_through_coordinator.TrialCoordinator, AssumptionChecker, TrialNfsServer]
+Thing = pool.TrialPool | zone.TrialZone | address.TrialAddress
+Removable = Thing | failover_through_coordinator.TrialCoordinator | AssumptionChecker | TrialNfsServer
 
 
 class TrialActions:
@@ -54,7 +54,7 @@ class TrialActions:
         except SundogError as error:
             raise self.disk_full_error() or error from None
 
-    def disk_full_error(self) -> Optional[TrialFailed]:
+    def disk_full_error(self) -> TrialFailed | None:
         """Return an error if the disk is full.
 
         The test pool is then suspended, and commands hang or fail misleadingly.
@@ -190,7 +190,7 @@ class TrialActions:
                 )
             )
 
-    def data_store(self, thing: str) -> Union[pool.TrialPool, zone.TrialZone]:
+    def data_store(self, thing: str) -> pool.TrialPool | zone.TrialZone:
         return self.zone if thing == "zone" else self.pool
 
     def do_hold(self) -> str:
@@ -216,9 +216,9 @@ class TrialActions:
     def do_show_disk(self) -> None:
         self.pool.link_as_device()
 
-    def do_coordinator(self, action: str) -> Optional[str]:
+    def do_coordinator(self, action: str) -> str | None:
         """Carry out one step of TrialCoordinator. Raises SundogError."""
-        result: Optional[str] = getattr(self.coordinator, action)()
+        result: str | None = getattr(self.coordinator, action)()
         return result
 
     def do_check_assumption(self, code: str, brand: str) -> str:
@@ -257,7 +257,7 @@ class TrialActions:
     def do_disk(self) -> dict[str, Any]:
         return self.pool.disk()
 
-    def do_part(self, begin: int, crashed: bool) -> Optional[dict[str, Any]]:
+    def do_part(self, begin: int, crashed: bool) -> dict[str, Any] | None:
         return self.pool.part(begin, crashed)
 
     def do_receive(self, size: int, guid: str) -> None:

@@ -8,7 +8,8 @@ import shutil
 import subprocess
 import zlib
 from base64 import b64decode, b64encode
-from typing import Any, Iterator, Optional
+from collections.abc import Iterator
+from typing import Any
 
 from sundog.atomic_files import rename
 from sundog.config.fields import PoolName
@@ -129,7 +130,7 @@ class TrialPool:
     def disk(self) -> dict[str, Any]:
         return {"size": os.path.getsize(DISK), "guid": self.guid}
 
-    def part(self, begin: int, crashed: bool) -> Optional[dict[str, Any]]:
+    def part(self, begin: int, crashed: bool) -> dict[str, Any] | None:
         """Return the next chunk of the disk that contains data, or None after the last."""
         with open(CRASHED if crashed else DISK, "rb") as file:
             for at, end in data_ranges(file.fileno(), begin, os.fstat(file.fileno()).st_size):

@@ -11,7 +11,8 @@ import shlex
 import signal
 import subprocess
 import threading
-from typing import Any, Callable, Optional
+from collections.abc import Callable
+from typing import Any
 
 from sundog.errors import SundogError
 from sundog.json_lines import LineBuffer, decode_line, encode_line
@@ -123,7 +124,7 @@ class TrialServer:
     def __init__(self, run: CommandRecorder, player: TrialActions) -> None:
         self.run = run
         self.player = player
-        self.requests: "queue.Queue[Optional[dict[str, Any]]]" = queue.Queue()
+        self.requests: queue.Queue[dict[str, Any] | None] = queue.Queue()
 
     def serve(self, source: int, target: int) -> None:
         """Serve requests until the connection ends, then remove everything that the self-test has created."""

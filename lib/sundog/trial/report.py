@@ -5,7 +5,8 @@ Output about objects that do not belong to the self-test is omitted or anonymise
 
 import re
 import shlex
-from typing import Any, Mapping, Sequence
+from collections.abc import Mapping, Sequence
+from typing import Any
 
 from sundog.messages import join, msg
 from sundog.solaris.parsable_output import split_fields

@@ -1,7 +1,8 @@
 """Runs the steps of a self-test in order, and records the outcome of each."""
 
 import time
-from typing import Any, Callable, NamedTuple, Optional, Protocol, Sequence
+from collections.abc import Callable, Sequence
+from typing import Any, NamedTuple, Protocol
 
 from sundog.errors import SundogError
 from sundog.messages import msg, text_of
@@ -50,7 +51,7 @@ class TrialStep(NamedTuple):
     things: Sequence[str]
     text: str
     act: Callable[[], Any]
-    assumption: Optional[Assumption] = None
+    assumption: Assumption | None = None
 
 
 class StepOutcome(NamedTuple):
@@ -60,7 +61,7 @@ class StepOutcome(NamedTuple):
     took_s: float
     commands: Sequence[tuple[str, CommandResult]]
     is_ended: bool = False  # the operator interrupted the self-test during this step
-    assumption: Optional[Assumption] = None
+    assumption: Assumption | None = None
 
 
 def step(things: str, text: str, *acts: Callable[[], Any]) -> TrialStep:

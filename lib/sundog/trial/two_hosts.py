@@ -3,8 +3,9 @@
 The pool's disk is a file, which is copied to the host that takes the pool over.
 """
 
+from collections.abc import Callable
 from functools import partial
-from typing import Any, Callable
+from typing import Any
 
 from sundog.messages import msg
 from sundog.trial.assumptions.catalogue import POOL_IN_USE, assumption_steps

@@ -5,7 +5,8 @@ It is installed once, and then moved by the code of resource/zone.py.
 
 import glob
 import os
-from typing import Mapping, NamedTuple, Sequence
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
 
 from sundog import polling
 from sundog.config.fields import ZoneName

@@ -14,7 +14,6 @@ import pwd
 import signal
 import socket
 import sys
-from typing import Optional
 
 from sundog.config.validation_errors import ERROR, ConfigError, Problem
 from sundog.config.witness_config import WITNESS_USER, WitnessConfig, load
@@ -83,7 +82,7 @@ async def serve(settings: WitnessConfig, path: str) -> int:
     return OK
 
 
-def try_bind(settings: WitnessConfig) -> Optional[OSError]:
+def try_bind(settings: WitnessConfig) -> OSError | None:
     """Try to bind the address and port of `settings`. Return the error, or None on success."""
     with socket.socket(socket.AF_INET6 if ":" in settings.address else socket.AF_INET) as sock:
         sock.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)

@@ -8,8 +8,8 @@ on the older one has no effect.
 import asyncio
 import os
 import socket
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from typing import Callable, Optional
 
 from sundog.config.witness_config import WitnessConfig
 from sundog.errors import ConfigProblem, SundogError
@@ -38,7 +38,7 @@ class ServedCluster:
         self.key = key
         self.store = store
         self.lock = asyncio.Lock()
-        self.connections: dict[str, "WitnessConnection"] = {}  # by node
+        self.connections: dict[str, WitnessConnection] = {}  # by node
 
 
 class WitnessServer:
@@ -54,10 +54,10 @@ class WitnessServer:
         self.pool = ThreadPoolExecutor(4, thread_name_prefix="store")
         self.clusters: dict[bytes, ServedCluster] = {}
         self.unusable: set[bytes] = set()  # clusters whose files are unusable; the others are still served
-        self._connections: set["WitnessConnection"] = set()
-        self._server: Optional[asyncio.AbstractServer] = None
+        self._connections: set[WitnessConnection] = set()
+        self._server: asyncio.AbstractServer | None = None
         self._refusal_logged_at: dict[tuple[str, str], float] = {}
-        self._reopen_tasks: list["asyncio.Task[None]"] = []
+        self._reopen_tasks: list[asyncio.Task[None]] = []
         self._unopened: dict[str, bytes] = {}  # the key of each cluster whose directory could not be opened
         keys = self._load_keys()
         self._lock = self._lock_directory()
@@ -165,7 +165,7 @@ class WitnessServer:
             await connection.serve()
         except (AuthenticationFailed, SundogError) as error:
             self.log_refusal(connection.peer, str(error))
-        except (OSError, asyncio.IncompleteReadError, asyncio.TimeoutError):
+        except (TimeoutError, OSError, asyncio.IncompleteReadError):
             # The client disconnected or sent nothing. It may reconnect.
             pass
         finally:
@@ -191,7 +191,7 @@ class WitnessConnection:
         self.reader = reader
         self.writer = writer
         self.peer = peer_address(writer)
-        self.served: Optional[ServedCluster] = None
+        self.served: ServedCluster | None = None
         self.name = ""
         self._receive_seal: MessageSigner
         self._send_seal: MessageSigner

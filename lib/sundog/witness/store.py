@@ -11,7 +11,6 @@ import os
 import re
 import shutil
 import struct
-from typing import Optional
 
 from sundog.atomic_files import sync_directory, write_atomically
 from sundog.config.install import write_failure_hint
@@ -168,7 +167,7 @@ def _digest(number: int, block: bytes) -> bytes:
     return hashlib.sha256(number.to_bytes(8, "big") + block).digest()
 
 
-def _parse_slot(raw: bytes, name: str) -> Optional[tuple[int, bytes]]:
+def _parse_slot(raw: bytes, name: str) -> tuple[int, bytes] | None:
     """Return the write number and block in a slot, or None if the slot is torn or empty.
 
     Raises ConfigProblem if another version wrote the slot.

@@ -15,8 +15,9 @@ import subprocess
 import sys
 import threading
 import time
+from collections.abc import Callable, Iterator
 from pathlib import Path
-from typing import IO, Callable, Iterator, Optional
+from typing import IO
 
 from sunlab import cgroups, linux, network
 from sunlab.bmc import redfish, simulator
@@ -118,7 +119,7 @@ def serve_serial_line(line: socket.socket, chassis: Chassis) -> None:
     line.sendall(_HELLO)
     actions: dict[int, Callable[[], None]] = {_POWEROFF: chassis.off, _RESET: chassis.reset, _BUTTON: chassis.button}
     for command in read_commands(line.makefile("rb")):
-        action: Optional[Callable[[], None]] = actions.get(command)
+        action: Callable[[], None] | None = actions.get(command)
         if action is not None:
             try:
                 action()

@@ -10,9 +10,10 @@ import json
 import ssl
 import subprocess
 import threading
+from collections.abc import Callable, Mapping
 from http import HTTPStatus
 from pathlib import Path
-from typing import Any, Callable, Mapping, Optional
+from typing import Any
 
 from sunlab.bmc.chassis import Chassis, ChassisError
 from sunlab.spec import BmcSpec
@@ -148,11 +149,11 @@ class RedfishHandler(http.server.BaseHTTPRequestHandler):
         )
         return False
 
-    def _send_error_json(self, status: HTTPStatus, text: str, headers: Optional[Mapping[str, str]] = None) -> None:
+    def _send_error_json(self, status: HTTPStatus, text: str, headers: Mapping[str, str] | None = None) -> None:
         self._send_json(status, {"error": {"code": "Base.1.0.GeneralError", "message": text}}, headers)
 
     def _send_json(
-        self, status: HTTPStatus, body: Optional[dict[str, Any]], headers: Optional[Mapping[str, str]] = None
+        self, status: HTTPStatus, body: dict[str, Any] | None, headers: Mapping[str, str] | None = None
     ) -> None:
         text = b"" if body is None else json.dumps(body).encode()
         self.send_response(status)

@@ -1,7 +1,7 @@
 """The configuration of ipmi_sim: its LAN interface (ipmi_lan(5)) and the simulated controller (ipmi_sim_cmd(5))."""
 
+from collections.abc import Sequence
 from pathlib import Path
-from typing import Sequence
 
 from sunlab.spec import BmcSpec, NodeSpec
 

@@ -33,7 +33,7 @@ class LogicalInterface:
 
     __slots__ = ("name", "family", "addrobj")
 
-    def __init__(self, name: str, family: str, addrobj: "AddressObject | None") -> None:
+    def __init__(self, name: str, family: str, addrobj: AddressObject | None) -> None:
         self.name = name
         self.family = family
         self.addrobj = addrobj

@@ -3,11 +3,11 @@
 import fcntl
 import os
 import sys
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from fnmatch import fnmatchcase
 from functools import partial
 from pathlib import Path
-from typing import Callable, Iterator, Sequence
 
 from sunlab.ips import _facets, plan
 from sunlab.ips._new_boot_environment import install_into_clone

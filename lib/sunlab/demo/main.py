@@ -12,7 +12,7 @@ import tempfile
 import time
 from datetime import datetime
 from pathlib import Path
-from typing import Any, Optional, Union
+from typing import Any
 
 from sunlab.demo import build_parser, console, shop
 from sunlab.demo.polling import SETTLE_S, PolledDemo, log_step
@@ -88,7 +88,7 @@ class Demo(PolledDemo):
         ]
         return [(event, None if at is None else at - cut) for event, at in moments]
 
-    def journal_time(self, code: str, cut: float, dead: str, **fields: str) -> Optional[float]:
+    def journal_time(self, code: str, cut: float, dead: str, **fields: str) -> float | None:
         """Return the time of the first matching journal entry after `cut` on any surviving node, in seconds since the
         epoch.
         """
@@ -103,7 +103,7 @@ class Demo(PolledDemo):
                     moments.append(at)
         return min(moments, default=None)
 
-    def online_since(self, node: str, fmri: str) -> Optional[float]:
+    def online_since(self, node: str, fmri: str) -> float | None:
         result = self.lab.exec(node, ["svcprop", "-p", "restarter/state_timestamp", fmri], check=False)
         return float(result.stdout) if result.returncode == 0 else None
 
@@ -146,13 +146,13 @@ class Demo(PolledDemo):
         self.report.lost_writes = lost
 
 
-def main(argv: Optional[list[str]] = None) -> int:
+def main(argv: list[str] | None = None) -> int:
     return run_demo(build_parser().parse_args(argv))
 
 
 def run_demo(options: argparse.Namespace) -> int:
     directory = Path(tempfile.mkdtemp(prefix="sundog-demo-"))
-    kind: Union[type[Demo], type[ReplicatedDemo]] = ReplicatedDemo if getattr(options, "replicated", False) else Demo
+    kind: type[Demo] | type[ReplicatedDemo] = ReplicatedDemo if getattr(options, "replicated", False) else Demo
     log_step(f"building a lab with {kind.hosts}")
     try:
         file = kind.copy_files(directory)

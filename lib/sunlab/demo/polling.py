@@ -3,8 +3,8 @@
 import subprocess
 import sys
 import time
+from collections.abc import Iterable, Sequence
 from pathlib import Path
-from typing import Iterable, Optional, Sequence
 
 from sunlab.demo import shop
 from sunlab.demo.shop import ADDRESSES, PORTS
@@ -30,7 +30,7 @@ class PolledDemo:
         self.groups = groups
         self.polls = directory / "polls"
         self.observer = Observer(lab.init_pids, {*(ADDRESSES[group] for group in groups), *mounts})
-        self.client: Optional["subprocess.Popen[bytes]"] = None
+        self.client: subprocess.Popen[bytes] | None = None
 
     def start_polling(self) -> None:
         log_step(
@@ -48,7 +48,7 @@ class PolledDemo:
         self.observer.start()
         time.sleep(SETTLE_S)
 
-    def first_response_after(self, group: str, moment: float) -> Optional[float]:
+    def first_response_after(self, group: str, moment: float) -> float | None:
         if not self.polls.exists():
             return None
         return poll_results.first_response_time(poll_results.read(self.polls), group, moment)

@@ -2,7 +2,7 @@
 
 import json
 from dataclasses import dataclass, field
-from typing import Any, Optional
+from typing import Any
 
 from sunlab.demo.report import format_seconds, rounded
 
@@ -11,16 +11,16 @@ from sunlab.demo.report import format_seconds, rounded
 class ReplicatedReport:
     """A value is None if the demo has ended before it was measured."""
 
-    max_loss_s: Optional[float] = None
-    downtime_s: Optional[float] = None  # the longest gap between two responses during the switchover
-    lost_in_switchover: Optional[int] = None
-    first_answer_s: Optional[float] = None  # from the power cut to the first successful poll
-    lost_writes: Optional[int] = None  # acknowledged writes that the last owner lacks
-    lost_s: Optional[float] = None  # from the sending of the oldest of them to the power cut
-    kept: Optional[str] = None  # the dataset in which the old owner keeps what it had not sent
+    max_loss_s: float | None = None
+    downtime_s: float | None = None  # the longest gap between two responses during the switchover
+    lost_in_switchover: int | None = None
+    first_answer_s: float | None = None  # from the power cut to the first successful poll
+    lost_writes: int | None = None  # acknowledged writes that the last owner lacks
+    lost_s: float | None = None  # from the sending of the oldest of them to the power cut
+    kept: str | None = None  # the dataset in which the old owner keeps what it had not sent
     kept_writes: int = 0  # the lost writes that were found there
     rejoined: bool = False
-    double_active: Optional[int] = None
+    double_active: int | None = None
     acknowledged: int = 0
     samples: int = 0
     problems: list[str] = field(default_factory=list)
@@ -77,5 +77,5 @@ class ReplicatedReport:
         return lines
 
 
-def _format_count(count: Optional[int]) -> str:
+def _format_count(count: int | None) -> str:
     return "-" if count is None else str(count)

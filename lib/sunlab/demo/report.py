@@ -2,27 +2,27 @@
 
 import json
 from dataclasses import dataclass, field
-from typing import Any, Optional
+from typing import Any
 
 from sunlab.demo.shop import TIMEOUT_S
 
 
 @dataclass
 class Report:
-    detected_s: Optional[float] = None  # from the power cut until the cluster detects it
-    first_answer_s: Optional[float] = None  # from the power cut to the first successful poll
-    downtime_s: Optional[float] = None  # the longest gap between two responses during the switchover
+    detected_s: float | None = None  # from the power cut until the cluster detects it
+    first_answer_s: float | None = None  # from the power cut to the first successful poll
+    downtime_s: float | None = None  # the longest gap between two responses during the switchover
     rejoined: bool = False
     double_active: int = -1  # times that a resource was seen active on two nodes; -1 if not measured
     lost_writes: int = -1  # acknowledged writes that are missing; -1 if not measured
     acknowledged: int = 0
     answers: int = 0
     samples: int = 0
-    failover: list[tuple[str, Optional[float]]] = field(default_factory=list)
+    failover: list[tuple[str, float | None]] = field(default_factory=list)
     problems: list[str] = field(default_factory=list)
 
     @property
-    def beyond_timeout_s(self) -> Optional[float]:
+    def beyond_timeout_s(self) -> float | None:
         return None if self.first_answer_s is None else self.first_answer_s - TIMEOUT_S
 
     def data(self) -> dict[str, Any]:
@@ -76,9 +76,9 @@ class Report:
         ]
 
 
-def rounded(value: Optional[float]) -> Optional[float]:
+def rounded(value: float | None) -> float | None:
     return None if value is None else round(value, 3)
 
 
-def format_seconds(value: Optional[float]) -> str:
+def format_seconds(value: float | None) -> str:
     return "   -" if value is None else f"{value:.3f} s"

@@ -8,8 +8,9 @@ import json
 import secrets
 import shutil
 import time
+from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import Any, Callable, Sequence
+from typing import Any
 
 from sunlab.lab import Lab
 

@@ -18,8 +18,8 @@ import stat
 import struct
 import time
 import traceback
+from collections.abc import Callable, Collection
 from pathlib import Path
-from typing import Callable, Collection
 
 from sunlab import cgroups, linux
 from sunlab.disks import fuse_protocol

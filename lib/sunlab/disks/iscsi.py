@@ -11,7 +11,7 @@ import itertools
 import select
 import socket
 import struct
-from typing import Callable, Optional
+from collections.abc import Callable
 
 PORT = 3260
 NOP_OUT = 0x00
@@ -54,7 +54,7 @@ LOGIN_KEYS = {
 class ScsiResult:
     """The result of a SCSI command. `status` is the SAM-5 status, or None if the session failed."""
 
-    def __init__(self, status: Optional[int], data: bytes = b"", sense: bytes = b"") -> None:
+    def __init__(self, status: int | None, data: bytes = b"", sense: bytes = b"") -> None:
         self.status = status
         self.data = data
         self.sense = sense
@@ -80,12 +80,12 @@ class IscsiSession:
     It registers its socket in `poll`.
     """
 
-    def __init__(self, address: str, target: str, name: str, poll: "select.poll") -> None:
+    def __init__(self, address: str, target: str, name: str, poll: select.poll) -> None:
         self.address = address
         self.target = target
         self.name = name
         self.poll = poll
-        self.socket: Optional[socket.socket] = None
+        self.socket: socket.socket | None = None
         self.ready = False  # in the full feature phase
         self._tags = itertools.count(1)
         self._waiting: list[ScsiCommand] = []  # commands that wait for the login
@@ -322,6 +322,6 @@ class IscsiSession:
         """Update the expected status sequence number from a PDU of the target."""
         self._status_sn = (int.from_bytes(packet[24:28], "big") + 1) & 0xFFFFFFFF
 
-    def _complete(self, tag: int, status: Optional[int], sense: bytes) -> None:
+    def _complete(self, tag: int, status: int | None, sense: bytes) -> None:
         command = self._running.pop(tag)
         command.done(ScsiResult(status, bytes(command.data), sense))

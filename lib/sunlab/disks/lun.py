@@ -11,7 +11,8 @@ import os
 import select
 import socket
 import struct
-from typing import Callable, NamedTuple
+from collections.abc import Callable
+from typing import NamedTuple
 
 from sunlab.disks import fuse_protocol
 from sunlab.disks.iscsi import IscsiSession, ScsiResult
@@ -141,7 +142,7 @@ class SgioClient:
             return  # the program has disconnected
 
 
-def create_sessions(luns: dict[str, Lun], poll: "select.poll") -> dict[tuple[str, str], IscsiSession]:
+def create_sessions(luns: dict[str, Lun], poll: select.poll) -> dict[tuple[str, str], IscsiSession]:
     """Return one session for each target, by address and target name."""
     return {
         (lun.address, lun.target): IscsiSession(lun.address, lun.target, lun.initiator, poll) for lun in luns.values()

@@ -15,7 +15,7 @@ import socket
 import stat
 import sys
 import time
-from typing import Callable
+from collections.abc import Callable
 
 from sunlab.disks import fuse_protocol
 from sunlab.fs import mount_options, mount_table

@@ -1,7 +1,7 @@
 """Facets, with which an image omits some actions of its packages (pkg5, modules/facet.py and _varcet.c)."""
 
+from collections.abc import Mapping
 from fnmatch import fnmatchcase
-from typing import Mapping
 
 from sunlab.ips.manifest import Action
 

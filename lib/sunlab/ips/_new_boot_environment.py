@@ -2,8 +2,8 @@
 
 import os
 import stat
+from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import Callable, Sequence
 
 from sunlab._boot_environments import BootEnvironments
 from sunlab.ips.installation import Installation, to_merged_usr

@@ -1,7 +1,7 @@
 """Actuators: the SMF actions that pkg takes before and after it changes files (pkg5, client/actuator.py and smf.py)."""
 
 import subprocess
-from typing import Iterable
+from collections.abc import Iterable
 
 from sunlab.ips.installation import Difference
 from sunlab.ips.manifest import Action, PkgError

@@ -2,7 +2,7 @@
 
 import getopt
 import sys
-from typing import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 
 from sunlab.ips.manifest import PkgError
 

@@ -6,8 +6,9 @@ import os
 import pwd
 import shutil
 import time
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
-from typing import Any, Callable, Iterable, Mapping, NamedTuple, Sequence
+from typing import Any, NamedTuple
 from urllib.parse import quote
 
 from sunlab.ips._facets import is_allowed

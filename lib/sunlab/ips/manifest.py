@@ -1,8 +1,9 @@
 """Package manifests, and the names and versions in them (pkg(7))."""
 
 import re
+from collections.abc import Iterable
 from fnmatch import fnmatchcase
-from typing import Iterable, NamedTuple
+from typing import NamedTuple
 
 _WORD = re.compile(r'(?:[^\s"]+|"[^"]*")+')
 _NUMBERS = r"(?:0|[1-9]\d*)(?:\.(?:0|[1-9]\d*))*"

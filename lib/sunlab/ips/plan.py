@@ -2,7 +2,7 @@
 
 import glob
 import subprocess
-from typing import Sequence
+from collections.abc import Sequence
 
 from sunlab import platform
 from sunlab.ips.installation import Installation

@@ -4,8 +4,8 @@ import hashlib
 import io
 import tarfile
 import time
+from collections.abc import Iterable, Sequence
 from pathlib import Path
-from typing import Iterable, Sequence
 from urllib.parse import quote, unquote
 
 from sunlab.ips.manifest import Action, Fmri, Manifest, PkgError

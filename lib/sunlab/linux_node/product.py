@@ -12,8 +12,8 @@ import subprocess
 import sys
 import tempfile
 import venv
+from collections.abc import Sequence
 from pathlib import Path
-from typing import Sequence
 
 from sunlab import host_python
 from sunlab.image import (
@@ -50,7 +50,7 @@ def install(image: Path, preinstalled: bool, python_packages: Sequence[str]) -> 
         (image / "usr/local/bin/sundog").symlink_to(f"{ENVIRONMENT}/bin/sundog")
 
 
-@functools.lru_cache(maxsize=None)
+@functools.cache
 def _archive(preinstalled: bool) -> bytes:
     """Return the virtual environment as a tar archive, which is built once for each process."""
     with tempfile.TemporaryDirectory() as directory:

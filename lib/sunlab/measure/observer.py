@@ -7,15 +7,15 @@ node's init). It does not query the cluster, so the result does not depend on wh
 import re
 import threading
 import time
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Callable, Mapping, Optional
 
 LOCAL = re.compile(r"\|-- (\S+)\n\s+/32 host LOCAL")
 ActiveResources = frozenset[str]
 
 
-def active_resources(pid: int, watched: set[str]) -> Optional[ActiveResources]:
+def active_resources(pid: int, watched: set[str]) -> ActiveResources | None:
     """Return the watched mount points and addresses that are active on this init's node, or None if the node is not
     running.
     """
@@ -39,7 +39,7 @@ class Observer:
     changes: list[tuple[float, str, str, bool]] = field(default_factory=list)  # time, node, resource, became active
     samples: int = 0
     stopping: threading.Event = field(default_factory=threading.Event)
-    thread: Optional[threading.Thread] = None
+    thread: threading.Thread | None = None
 
     def start(self) -> None:
         self.thread = threading.Thread(target=self.watch, name="observer", daemon=True)
@@ -76,7 +76,7 @@ class Observer:
             self.changes += [(now, node, what, True) for what in after - before]
             self.changes += [(now, node, what, False) for what in before - after]
 
-    def first_active_time(self, node: str, what: str, after: float) -> Optional[float]:
+    def first_active_time(self, node: str, what: str, after: float) -> float | None:
         """Return the first time after `after` at which the resource was seen to become active on `node`."""
         return next(
             (

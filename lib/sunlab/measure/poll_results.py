@@ -3,7 +3,6 @@
 import json
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Optional
 
 
 @dataclass(frozen=True)
@@ -11,7 +10,7 @@ class PollResult:
     at: float  # when the poll was sent, in seconds since the epoch
     done: float  # when the poll was answered or failed
     service: str
-    number: Optional[int]  # the number of the write; None for a read
+    number: int | None  # the number of the write; None for a read
     ok: bool
     by: str  # the host that responded, or the error
 
@@ -26,7 +25,7 @@ def read(path: Path) -> list[PollResult]:
     return sorted(answers, key=lambda answer: answer.at)
 
 
-def first_response_time(answers: list[PollResult], service: str, after: float) -> Optional[float]:
+def first_response_time(answers: list[PollResult], service: str, after: float) -> float | None:
     """Return the time of the first response to a poll that was sent after `after`."""
     return min((a.done for a in answers if a.service == service and a.ok and a.at > after), default=None)
 

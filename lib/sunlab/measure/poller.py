@@ -14,12 +14,12 @@ import asyncio
 import json
 import signal
 import time
-from typing import IO, Optional
+from typing import IO
 
 RESPONSE_TIMEOUT_S = 0.5  # A later response counts as a failure.
 
 
-async def send_request(host: str, port: int, number: Optional[int]) -> str:
+async def send_request(host: str, port: int, number: int | None) -> str:
     """Send one request on a new connection, and return the response body.
 
     Raises OSError, ValueError or asyncio.TimeoutError.
@@ -45,7 +45,7 @@ class Poller:
         self.every_s = every_s
         self.write_each = write_each
         self.out = out
-        self.running: set["asyncio.Task[None]"] = set()
+        self.running: set[asyncio.Task[None]] = set()
         self.stopping = asyncio.Event()
 
     async def run(self) -> None:
@@ -64,18 +64,18 @@ class Poller:
             wait = max(0.0, started + turn * self.every_s - loop.time())
             try:
                 await asyncio.wait_for(self.stopping.wait(), wait)
-            except asyncio.TimeoutError:
+            except TimeoutError:
                 pass
         if self.running:
             await asyncio.wait(self.running)
 
-    async def poll(self, service: str, number: Optional[int]) -> None:
+    async def poll(self, service: str, number: int | None) -> None:
         at = time.time()
         host, port = self.services[service]
         try:
             by = await asyncio.wait_for(send_request(host, port, number), RESPONSE_TIMEOUT_S)
             ok = True
-        except (OSError, ValueError, asyncio.TimeoutError) as error:
+        except (TimeoutError, OSError, ValueError) as error:
             by = str(error) or type(error).__name__
             ok = False
         line = {"at": at, "done": time.time(), "service": service, "n": number, "ok": ok, "by": by}

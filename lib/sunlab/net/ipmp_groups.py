@@ -51,7 +51,7 @@ def write(groups: dict[str, IpmpGroup]) -> None:
     os.replace(temp_path, FILE)
 
 
-def is_usable(link: "Link | None") -> bool:
+def is_usable(link: Link | None) -> bool:
     """Return whether the link exists, is up and has a carrier."""
     return link is not None and link.up and link.running
 

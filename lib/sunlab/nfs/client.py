@@ -12,7 +12,7 @@ import os
 import select
 import struct
 import time
-from typing import Callable
+from collections.abc import Callable
 
 from sunlab.disks import fuse_protocol
 from sunlab.nfs import server_connection, v3

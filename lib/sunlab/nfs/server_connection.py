@@ -11,7 +11,7 @@ import os
 import select
 import socket
 import time
-from typing import Callable
+from collections.abc import Callable
 
 from sunlab.nfs import rpc, v3
 from sunlab.nfs.xdr import Reader

@@ -1,8 +1,9 @@
 """The paths below /api2/json of an imitated Proxmox VE host, with their parameters and privileges."""
 
 import re
+from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any, Callable
+from typing import Any
 
 from sunlab.proxmox.cluster import USER, PveCluster, PveError, PveGuest
 

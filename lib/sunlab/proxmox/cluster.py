@@ -3,8 +3,8 @@
 import itertools
 import threading
 import time
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
-from typing import Callable, Optional, Sequence
 
 USER = "fence@pve"
 PASSWORD = "sunlab"
@@ -15,7 +15,7 @@ SECRET = "00000000-1111-4222-8333-444444444444"
 class PveError(Exception):
     """A request or a task has failed."""
 
-    def __init__(self, reason: str, status: int = 500, errors: Optional[dict[str, str]] = None) -> None:
+    def __init__(self, reason: str, status: int = 500, errors: dict[str, str] | None = None) -> None:
         super().__init__(reason)
         self.status = status
         self.errors = errors
@@ -63,7 +63,7 @@ class PveCluster:
         #: The parameters of a stop. Older versions lack "overrule-shutdown".
         self.stop_parameters: tuple[str, ...] = ("timeout", "skiplock", "overrule-shutdown")
         #: The exit status of each task, or None while it runs.
-        self.tasks: dict[str, Optional[str]] = {}
+        self.tasks: dict[str, str | None] = {}
         self.requests: list[str] = []
         #: Called with "METHOD PATH" before each request is handled.
         self.before_request: Callable[[str], object] = lambda request: None

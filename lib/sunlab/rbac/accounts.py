@@ -3,7 +3,6 @@
 import getopt
 import os
 import sys
-from typing import Optional
 
 from sunlab import platform
 from sunlab.rbac import projects, records
@@ -110,7 +109,7 @@ def run(command: str, argv: list[str]) -> int:
     return 0
 
 
-def find_gid(group: str) -> Optional[str]:
+def find_gid(group: str) -> str | None:
     """Return the ID of the group with this name or ID, if it exists (valid_group in oamuser/lib/vgroup.c)."""
     rows = [line.split(":") for line in read_lines("/etc/group") if line.count(":") >= 3]
     return next((row[2] for row in rows if group in (row[0], row[2])), None)

@@ -4,7 +4,8 @@ svc.startd and commands that must start quickly use this module, so it imports l
 """
 
 import re
-from typing import Iterable, Iterator, NamedTuple
+from collections.abc import Iterable, Iterator
+from typing import NamedTuple
 
 _COLON = re.compile(r"(?<!\\):")
 _SEMICOLON = re.compile(r"(?<!\\);")

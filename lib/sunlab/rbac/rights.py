@@ -1,6 +1,7 @@
 """Computes a user's rights: authorisations, profiles, and the commands that pfexec(1) runs with other ids. No I/O."""
 
-from typing import Iterable, NamedTuple, Optional
+from collections.abc import Iterable
+from typing import NamedTuple
 
 from sunlab.rbac.records import Attributes, Execution, parse_list
 
@@ -76,7 +77,7 @@ def normalise_path(path: str) -> str:
     return path[4:] if path.startswith(("/usr/bin/", "/usr/sbin/", "/usr/lib/")) else path
 
 
-def find_execution(database: Database, user: str, path: str) -> Optional[Execution]:
+def find_execution(database: Database, user: str, path: str) -> Execution | None:
     """Return the first entry of the user's profiles that matches the command by its path, its directory's
     `/*`, or `*`.
     """

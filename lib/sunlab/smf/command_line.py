@@ -1,7 +1,8 @@
 """Command lines of the SMF commands: parses options like getopt(3C), and resolves operands to instances."""
 
 import getopt
-from typing import TYPE_CHECKING, Callable, Optional
+from collections.abc import Callable
+from typing import TYPE_CHECKING
 
 from sunlab.smf.configd.fmri import SCHEME, Fmri, compile_glob, is_glob, matches_instance, parse
 from sunlab.smf.configd.repository import Instance, Repository
@@ -27,7 +28,7 @@ def options_by_letter(pairs: list[tuple[str, str]]) -> dict[str, str]:
     return {name[1:]: value for name, value in pairs}
 
 
-def parse_exact(repository: Repository, pattern: str) -> Optional[Fmri]:
+def parse_exact(repository: Repository, pattern: str) -> Fmri | None:
     """Return the FMRI that the operand spells out, or None if it is a glob or an abbreviation.
 
     The complete name of an existing service or instance needs no `svc:/` (libscf, scf_walk_fmri).
@@ -69,7 +70,7 @@ def resolve_operands(
 
 
 def apply_to_operands(
-    repository: Repository, operands: list[str], reply: "Reply", command: str, act: Callable[[Instance], Optional[int]]
+    repository: Repository, operands: list[str], reply: "Reply", command: str, act: Callable[[Instance], int | None]
 ) -> int:
     """Call `act` for each matching instance as svcadm does, and return the exit status.
 

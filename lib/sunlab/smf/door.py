@@ -12,7 +12,7 @@ import os
 import select
 import socket
 import struct
-from typing import TYPE_CHECKING, Optional
+from typing import TYPE_CHECKING
 
 from sunlab.smf.configd.fmri import Fmri
 from sunlab.smf.request import PendingReply, Reply, Request
@@ -29,7 +29,7 @@ class Door:
     def __init__(self, path: str, startd: "Startd") -> None:
         self.path = path
         self.startd = startd
-        self.listener: Optional[socket.socket] = None
+        self.listener: socket.socket | None = None
         self.callers: dict[int, socket.socket] = {}
         self.received: dict[int, bytes] = {}
         self.pending: dict[int, PendingReply] = {}

@@ -2,7 +2,8 @@
 dgraph_set_milestone).
 """
 
-from typing import TYPE_CHECKING, Collection, Optional
+from collections.abc import Collection
+from typing import TYPE_CHECKING
 
 from sunlab.smf.configd.fmri import GOALS, MASTER, parse
 from sunlab.smf.configd.properties import Group, Prop, first_value
@@ -25,7 +26,7 @@ UP = (*RUNNING, "offline")
 INSTALLED_GOALS = ("svc:/milestone/multi-user-server:default",)
 
 
-def resolve_milestone(text: str) -> Optional[str]:
+def resolve_milestone(text: str) -> str | None:
     """Return the milestone that a full or partial FMRI names, or None.
 
     A partial FMRI begins after a slash, and ends before the instance name or at the end.
@@ -37,17 +38,17 @@ def resolve_milestone(text: str) -> Optional[str]:
     return None
 
 
-def find_master_restarter(repository: Repository) -> Optional[Instance]:
+def find_master_restarter(repository: Repository) -> Instance | None:
     name = parse(MASTER)
     return repository.instance(name) if name is not None else None
 
 
-def find_goals_milestone(repository: Repository) -> Optional[Instance]:
+def find_goals_milestone(repository: Repository) -> Instance | None:
     name = parse(GOALS)
     return repository.instance(name) if name is not None else None
 
 
-def milestone_subgraph(graph: Graph, milestone: str) -> Optional[set[str]]:
+def milestone_subgraph(graph: Graph, milestone: str) -> set[str] | None:
     """Return the milestone's subgraph, which is the milestone and all that it depends on. None means every instance."""
     if milestone == "all":
         return None

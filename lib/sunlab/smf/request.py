@@ -1,7 +1,8 @@
 """A command's request to the door of svc.startd, and its reply."""
 
 import json
-from typing import TYPE_CHECKING, Callable, NamedTuple, Optional
+from collections.abc import Callable
+from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
     from sunlab.smf.configd.properties import Group
@@ -39,7 +40,7 @@ class Reply:
 
     def __init__(self) -> None:
         self.lines: list[str] = []
-        self.waiting: Optional[PendingReply] = None
+        self.waiting: PendingReply | None = None
 
     def out(self, text: str) -> None:
         self.lines.append(json.dumps({"out": text + "\n"}))

@@ -8,7 +8,8 @@ sends events and receives state reports, each as one JSON line:
 """
 
 import json
-from typing import TYPE_CHECKING, Callable
+from collections.abc import Callable
+from typing import TYPE_CHECKING
 
 from sunlab.smf.configd.fmri import parse
 from sunlab.smf.restarter.messages import NotifyRestarter, RestarterBound, RestarterUnbound, StateReported

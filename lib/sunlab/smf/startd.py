@@ -9,7 +9,8 @@ import select
 import signal
 import time
 from collections import deque
-from typing import TYPE_CHECKING, Callable, Iterable, Optional
+from collections.abc import Callable, Iterable
+from typing import TYPE_CHECKING
 
 from sunlab import platform
 from sunlab.smf import milestone
@@ -72,7 +73,7 @@ class Startd:
         self.unreleased_contracts: list[int] = []  # empty contracts that the kernel has not released yet
         self.epoll = select.epoll()
         self.door = Door(paths.door, self)
-        self.shutdown: "Optional[HostShutdown]" = None
+        self.shutdown: HostShutdown | None = None
         self.outside_milestone: set[str] = set()  # instances outside the milestone, while any of them is up
 
     # --- boot

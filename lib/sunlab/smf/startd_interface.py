@@ -2,7 +2,8 @@
 
 import select
 from collections import deque
-from typing import Any, Iterable, Protocol
+from collections.abc import Iterable
+from typing import Any, Protocol
 
 from sunlab.platform import Platform
 from sunlab.smf.configd.fmri import Fmri

@@ -5,7 +5,7 @@ On Linux all nodes share the real one.
 
 import datetime
 import time
-from typing import Any, Optional
+from typing import Any
 
 
 def follow_offset(path: str) -> None:
@@ -18,7 +18,7 @@ def follow_offset(path: str) -> None:
 
     class NodeDatetime(datetime.datetime):
         @classmethod
-        def now(cls, tz: Optional[datetime.tzinfo] = None) -> Any:
+        def now(cls, tz: datetime.tzinfo | None = None) -> Any:
             return cls.fromtimestamp(node_time(), tz)
 
     vars(time).update(time=node_time, time_ns=lambda: int(node_time() * 1e9))

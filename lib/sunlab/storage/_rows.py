@@ -8,7 +8,7 @@ from __future__ import annotations
 
 TYPE_CHECKING = False  # importing `typing` would double the time of each zpool command
 if TYPE_CHECKING:
-    from typing import Callable
+    from collections.abc import Callable
 
     #: Runs zfs-fuse's command with these arguments, and returns what it prints.
     Query = Callable[..., str]

@@ -12,7 +12,7 @@ from sunlab.storage.devices import DISKS
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from typing import Callable
+    from collections.abc import Callable
 
 RUN = "/var/run/renamed-disks"  # POOL,DISK is a link to the path that zfs-fuse has
 

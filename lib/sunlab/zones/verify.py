@@ -119,7 +119,7 @@ def verify_no_overlap(entry: IndexEntry, path: str) -> bool:
     return True
 
 
-def verify_permissions(path: str, wanted: "tuple[tuple[int, bool, str], ...]") -> bool:
+def verify_permissions(path: str, wanted: tuple[tuple[int, bool, str], ...]) -> bool:
     info = os.stat(path)
     passed = info.st_uid == 0
     if not passed:

@@ -11,7 +11,7 @@ from sunlab.zones.registry import ZoneLock, door_path, index
 ATTEMPTS = 20  # The daemon may exit between the connect and the request.
 
 
-def connect(zone: str) -> "_socket.socket | None":
+def connect(zone: str) -> _socket.socket | None:
     caller = _socket.socket(_socket.AF_UNIX, _socket.SOCK_STREAM)
     try:
         caller.connect(door_path(zone))

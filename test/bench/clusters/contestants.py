@@ -6,8 +6,9 @@ according to its documentation, before it declares a silent host dead.
 
 import json
 import time
+from collections.abc import Callable
 from pathlib import Path
-from typing import Any, Callable
+from typing import Any
 
 import yaml
 

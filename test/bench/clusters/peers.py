@@ -9,8 +9,8 @@ import shlex
 import signal
 import subprocess
 import time
+from collections.abc import Sequence
 from pathlib import Path
-from typing import Optional, Sequence
 
 from sunlab import network
 from sunlab.lab import Lab
@@ -55,7 +55,7 @@ class Host:
         self.files = files
         self.start = start
         self.disks = disks
-        self.process: Optional["subprocess.Popen[bytes]"] = None
+        self.process: subprocess.Popen[bytes] | None = None
         self.pid = 0
 
     def boot(self) -> None:

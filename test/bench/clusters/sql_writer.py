@@ -11,7 +11,8 @@ import json
 import socket
 import sys
 import time
-from typing import IO, Iterator
+from collections.abc import Iterator
+from typing import IO
 
 from pg8000.exceptions import Error
 from pg8000.native import Connection

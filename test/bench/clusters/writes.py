@@ -1,8 +1,9 @@
 """A client that writes to a cluster of pool_contestants.py every 10 ms, and checks that no write is lost."""
 
+from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Any, Iterator
+from typing import Any
 
 from bench.clusters.contestants import wait_for
 from sunlab.measure import poll_results

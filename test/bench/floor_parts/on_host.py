@@ -12,8 +12,9 @@ import os
 import socket
 import sys
 import time
+from collections.abc import Iterator, Sequence
 from datetime import datetime
-from typing import Any, Iterator, Sequence
+from typing import Any
 
 CONTROL = "/var/run/sundog/control"
 JOURNAL = "/var/sundog/journal"

@@ -1,8 +1,8 @@
 """Turns the records of trace.c into the profile of one start: each method and host command with its cost."""
 
 import os
+from collections.abc import Iterator
 from dataclasses import dataclass, field
-from typing import Iterator
 
 #: In 0.6.0, a method's shell runs each command through these.
 WRAPPERS = ("/usr/bin/setpgrp ", "/usr/bin/env -i ")

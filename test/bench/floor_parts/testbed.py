@@ -6,8 +6,9 @@ import ipaddress
 import secrets
 import shlex
 import subprocess
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
-from typing import Iterator, Mapping, NamedTuple, Optional, Sequence
+from typing import NamedTuple
 
 PARTS = Path(__file__).parent
 #: Names the cluster, and begins the name of each group, which its pool and its zone share.
@@ -29,12 +30,12 @@ class BenchFailed(Exception):
 class BenchHost:
     """`shell` is a command that runs its last argument as a shell line on the host, as ssh does."""
 
-    def __init__(self, shell: Sequence[str], environment: Optional[Mapping[str, str]] = None) -> None:
+    def __init__(self, shell: Sequence[str], environment: Mapping[str, str] | None = None) -> None:
         self._shell = shell
         self._environment = environment
         self.name = self.run("uname -n").partition(".")[0]
 
-    def run(self, line: str, text: str = "", timeout_s: Optional[float] = None) -> str:
+    def run(self, line: str, text: str = "", timeout_s: float | None = None) -> str:
         argv = [*self._shell, f"set -e; export PATH=/usr/sbin:/usr/bin:/sbin LC_ALL=C; {line}"]
         try:
             done = subprocess.run(

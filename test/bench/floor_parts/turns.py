@@ -1,7 +1,8 @@
 """One turn of Sundog or of the plain script: a start, a switchover if there are two hosts, and a stop."""
 
+from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
-from typing import NamedTuple, Sequence
+from typing import NamedTuple
 
 from bench.floor_parts.testbed import DISABLE_SUNDOG, FOLDER, BenchGroup, BenchHost
 

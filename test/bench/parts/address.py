@@ -5,9 +5,10 @@ import random
 import statistics
 import sys
 import time
+from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
-from typing import Any, Iterator, NamedTuple
+from typing import Any, NamedTuple
 
 from bench.clusters import peers
 from bench.clusters.contestants import PORT, Keepalived, Pacemaker, Sundog, lay_out, wait_for

@@ -4,9 +4,9 @@ import json
 import os
 import statistics
 import time
+from collections.abc import Callable, Iterable
 from functools import partial
 from pathlib import Path
-from typing import Callable, Iterable
 
 from bench.clusters import peers
 from bench.plan import Figures, Plan

@@ -1,6 +1,6 @@
 """COMSTAR: logical units on volumes, views and iSCSI targets (stmfadm(8), itadm(8))."""
 
-from typing import Iterator
+from collections.abc import Iterator
 
 import pytest
 

@@ -1,6 +1,6 @@
 """UFS, the mount table, vfstab and df (mount(8), mount_ufs(8), umount(8), fsck(8), fsck_ufs(8), newfs(8), fstyp(8))."""
 
-from typing import Iterator
+from collections.abc import Iterator
 
 import pytest
 

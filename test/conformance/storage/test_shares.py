@@ -1,6 +1,6 @@
 """The refusals of share(8), and the SMB server state that sharetab(5) hides on illumos (sharemgr, libshare, smbd)."""
 
-from typing import Iterator
+from collections.abc import Iterator
 
 import pytest
 

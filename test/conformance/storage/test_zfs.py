@@ -1,7 +1,7 @@
 """ZFS pools: the output of zpool, and the requests that it accepts and refuses (zpool(8), zpoolprops(7), cmd/zpool)."""
 
 import re
-from typing import Callable, Iterator
+from collections.abc import Callable, Iterator
 
 import pytest
 

@@ -1,7 +1,7 @@
 """ZFS pools that are suspended, busy, not mounted, full, stale or have duplicate names (zpool(8), cmd/zpool, spa.c)."""
 
 import re
-from typing import Iterator
+from collections.abc import Iterator
 
 import pytest
 

@@ -1,7 +1,7 @@
 """ZFS as replication uses it: streams, holds, GUIDs, and which commands mount (zfs(8), cmd/zfs, lib/libzfs)."""
 
 import re
-from typing import Iterator
+from collections.abc import Iterator
 
 import pytest
 

@@ -1,7 +1,7 @@
 """Delegated datasets: what a zone sees and changes, and how the host prints what the zone has set."""
 
 import shlex
-from typing import Iterator
+from collections.abc import Iterator
 
 import pytest
 

@@ -1,7 +1,7 @@
 """Addresses of zones that share the host's IP stack (ipadm(8), zones(7); vplat.c, ip_if.c and libipadm of illumos)."""
 
 import itertools
-from typing import Iterator
+from collections.abc import Iterator
 
 import pytest
 

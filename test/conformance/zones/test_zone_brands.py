@@ -1,8 +1,8 @@
 """The behaviour of a zone's brand scripts at attach, halt and detach."""
 
 import re
+from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import Iterator
 
 import pytest
 

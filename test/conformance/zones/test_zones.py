@@ -1,8 +1,8 @@
 """Zones and the rest of the host: zlogin, SMF, and the view from inside a zone (zlogin(1), svcs(1))."""
 
 import re
+from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import Iterator
 
 import pytest
 

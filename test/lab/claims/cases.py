@@ -9,9 +9,10 @@ yields a function, that is called once for all of them, with the cluster.
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from enum import Enum
-from typing import TYPE_CHECKING, Any, Callable, Iterator, Optional
+from typing import TYPE_CHECKING, Any
 
 from lab.claims.group_operator import Operator
 from lab.claims.subject import FAIL, RESOURCE, Change, NotApplicable, Subject
@@ -19,7 +20,7 @@ from lab.claims.subject import FAIL, RESOURCE, Change, NotApplicable, Subject
 if TYPE_CHECKING:
     from lab.claims.cluster import Cluster
 
-Steps = Iterator[Optional[Callable[["Cluster"], None]]]
+Steps = Iterator[Callable[["Cluster"], None] | None]
 #: Every node looks for strays every 10 s.
 STRAY_FOUND_S = 60
 
@@ -38,7 +39,7 @@ class Claim(Enum):
 @dataclass(frozen=True)
 class Case:
     claim: Claim
-    run: Callable[[Operator], Optional[Steps]]
+    run: Callable[[Operator], Steps | None]
     #: The field of `Subject` that the case needs, if any.
     needs: str
 
@@ -46,7 +47,7 @@ class Case:
     def name(self) -> str:
         return self.run.__name__
 
-    def find_exemption(self, subject: Subject) -> Optional[NotApplicable]:
+    def find_exemption(self, subject: Subject) -> NotApplicable | None:
         answer = getattr(subject, self.needs) if self.needs else None
         return answer if isinstance(answer, NotApplicable) else subject.exemptions.get(self.name)
 

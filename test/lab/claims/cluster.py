@@ -5,10 +5,11 @@ import os
 import shlex
 import subprocess
 import tempfile
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
-from typing import Any, Callable, Iterator, Optional, Sequence
+from typing import Any
 from unittest import mock
 
 from lab.claims.hosts import PATIENCE_S, Hosts
@@ -48,7 +49,7 @@ class Cluster(Site, Hosts):
         self._boots = lab.init_pids()
         self._disabled: set[str] = set()  # the nodes that run without their coordinator
 
-    def execute(self, where: str, argv: list[str], text: Optional[str] = None) -> "subprocess.CompletedProcess[str]":
+    def execute(self, where: str, argv: list[str], text: str | None = None) -> "subprocess.CompletedProcess[str]":
         return self.lab.exec(where, argv, input=text, check=False, timeout=2 * PATIENCE_S)
 
     def read_file(self, node: str, path: str) -> str:
@@ -207,7 +208,7 @@ def _serve_names(cluster: Cluster) -> Iterator[None]:
                 named.kill()
 
 
-@functools.lru_cache(maxsize=None)
+@functools.cache
 def _choose_installer(release: str) -> Callable[[Path], None]:
     """Return the function that puts Sundog into a lab's image: that of the commit `release`, or else of this tree."""
     install_product = image.install_product

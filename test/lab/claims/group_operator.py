@@ -6,8 +6,9 @@ Sundog's status serves only to wait for an event, and to learn what Sundog says.
 import json
 import subprocess
 import time
+from collections.abc import Callable
 from contextlib import ExitStack, suppress
-from typing import Any, Callable
+from typing import Any
 
 from lab.claims.hosts import JOURNAL, PATIENCE_S, Hosts
 from lab.claims.subject import RESOURCE, Change, Fault, Subject

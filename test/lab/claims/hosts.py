@@ -9,7 +9,7 @@ import subprocess
 import threading
 import time
 from abc import ABC, abstractmethod
-from typing import Any, Optional
+from typing import Any
 
 from lab.claims.subject import RUN, Fault, Subject
 
@@ -37,7 +37,7 @@ class Hosts(ABC):
         self._statuses: dict[str, tuple[float, dict[str, Any]]] = {}
 
     @abstractmethod
-    def execute(self, where: str, argv: list[str], text: Optional[str] = None) -> "subprocess.CompletedProcess[str]":
+    def execute(self, where: str, argv: list[str], text: str | None = None) -> "subprocess.CompletedProcess[str]":
         """Run a program with `text` as its input, whatever its exit status is."""
 
     @abstractmethod

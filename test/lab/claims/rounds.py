@@ -7,10 +7,11 @@ are then restored. The cluster is built anew only if that fails, or a host was r
 import inspect
 import time
 import traceback
+from collections.abc import Callable, Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, ExitStack
 from functools import partial
-from typing import Any, Callable, Iterable, Optional, Sequence
+from typing import Any
 
 from lab.claims.cases import Case, Steps
 from lab.claims.group_operator import Operator
@@ -77,12 +78,12 @@ def run_rounds(
     selection: Sequence[tuple[Subject, Case]],
     run_cluster: Callable[[Sequence[Subject]], AbstractContextManager[Hosts]],
     report: Callable[[str], None],
-) -> dict[tuple[str, str], Optional[str]]:
+) -> dict[tuple[str, str], str | None]:
     """Run the selected cases in the order of `cases`.
 
     Return the failure of each, or None, by the names of its subject and its case.
     """
-    outcomes: dict[tuple[str, str], Optional[str]] = {}
+    outcomes: dict[tuple[str, str], str | None] = {}
     unusable: dict[str, str] = {}
     operators: list[Operator] = []
     with ExitStack() as lab:

@@ -4,8 +4,9 @@ A *subject* is one configured resource, in a group of its own. Its description h
 each such field has either a value or a `NotApplicable` with the reason. All commands are lines for /bin/sh.
 """
 
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from typing import Any, Callable, Mapping, Union
+from typing import Any
 
 from lab.claims.observer import HostView
 
@@ -117,18 +118,18 @@ class Subject:
     start_by_hand: str
     stop_by_hand: str
     #: Makes a start fail, if possible after it has set something up.
-    failed_start: Union[Fault, NotApplicable]
+    failed_start: Fault | NotApplicable
     #: Makes a start hang or die after it has set something up.
-    killed_start: Union[Fault, NotApplicable]
+    killed_start: Fault | NotApplicable
     #: Makes a stop fail before it has removed anything.
-    failed_stop: Union[Fault, NotApplicable]
+    failed_stop: Fault | NotApplicable
     #: Starts a copy on a host that lacks the group's pool. Its traces must differ from those of a later start.
-    start_without_data: Union[str, NotApplicable]
+    start_without_data: str | NotApplicable
     #: What a standby may lack, by name.
-    lacks: Union[Mapping[str, Change], NotApplicable]
-    namesake: Union[Namesake, NotApplicable]
+    lacks: Mapping[str, Change] | NotApplicable
+    namesake: Namesake | NotApplicable
     #: What blocks a stop, by name. `make` prints the word by which Sundog must name the blocker.
-    blockers: Union[Mapping[str, Change], NotApplicable]
+    blockers: Mapping[str, Change] | NotApplicable
 
     #: Further cases that do not apply, with their reasons.
     exemptions: Mapping[str, NotApplicable] = field(default_factory=dict)

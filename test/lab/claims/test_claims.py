@@ -5,7 +5,6 @@ The first test of a batch runs all the selected cases of that batch, and the oth
 
 import functools
 import traceback
-from typing import Optional
 
 import pytest
 
@@ -45,8 +44,8 @@ def divide_selection(session: pytest.Session) -> list[list[tuple[Subject, Case]]
     return [[pair for pair in pairs if names.index(pair[0].name) * count // len(names) == n] for n in range(count)]
 
 
-@functools.lru_cache(maxsize=None)
-def run_batch(session: pytest.Session, number: int) -> dict[tuple[str, str], Optional[str]]:
+@functools.cache
+def run_batch(session: pytest.Session, number: int) -> dict[tuple[str, str], str | None]:
     """This is no fixture, because a failed test would discard the results of the others (lab/isolation.py)."""
     batch = divide_selection(session)[number]
     run_release = functools.partial(run_cluster, release=session.config.getoption("--release"))

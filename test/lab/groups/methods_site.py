@@ -1,7 +1,7 @@
 """Lab hosts on which a test runs the SMF methods of resources itself."""
 
+from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import Callable, Optional, Sequence
 
 from lab.two_hosts import until
 from sundog.solaris.smf import SVCCFG
@@ -26,11 +26,11 @@ class Site:
             node, ["/bin/sh", "-c", f"SMF_FMRI=svc:/test {METHOD} {words}"], check=False, timeout=90
         ).returncode
 
-    def run_on_n2(self, argv: Sequence[str], *, timeout_s: float = 60, input: Optional[str] = None) -> CommandResult:
+    def run_on_n2(self, argv: Sequence[str], *, timeout_s: float = 60, input: str | None = None) -> CommandResult:
         return self.run_on("n2", argv, timeout_s=timeout_s, input=input)
 
     def run_on(
-        self, node: str, argv: Sequence[str], *, timeout_s: float = 60, input: Optional[str] = None
+        self, node: str, argv: Sequence[str], *, timeout_s: float = 60, input: str | None = None
     ) -> CommandResult:
         """Run a command on the node, like `run` in system/run.py. An input file of svccfg is copied to the node."""
         if argv[0] == SVCCFG:

@@ -7,7 +7,7 @@ agents run beside them.
 import json
 import shutil
 import subprocess
-from typing import Iterator
+from collections.abc import Iterator
 
 import pytest
 

@@ -1,8 +1,8 @@
 """How the loss of a daemon, an unsafe key file or a duplicate hostid affects a group on three lab hosts."""
 
+from collections.abc import Iterator
 from contextlib import closing
 from pathlib import Path
-from typing import Iterator
 
 import pytest
 

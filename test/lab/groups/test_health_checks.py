@@ -5,8 +5,8 @@ A standby is checked every 30 s, so after some tests the next one waits that lon
 
 import json
 import os
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Iterator
 
 import pytest
 

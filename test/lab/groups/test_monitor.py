@@ -1,7 +1,8 @@
 """The monitor daemon on a lab host: its start with the coordinator, its health checks, and disabling it."""
 
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Any, Iterator
+from typing import Any
 
 import pytest
 

@@ -2,7 +2,7 @@
 
 import hashlib
 import json
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
@@ -120,7 +120,7 @@ def test_acknowledged_writes_are_kept_unless_an_operator_accepts_their_loss(tmp_
         preview = json.loads(site.sundog(first, "group online tcp --accept-loss --dry-run --json").stdout)
         assert preview["changed"] is False and preview["stale"][0]["devices"] == [B]
         written_at = datetime.fromisoformat(preview["stale"][0]["last_written"])
-        assert 0 <= (datetime.now(timezone.utc) - written_at).total_seconds() < 900
+        assert 0 <= (datetime.now(UTC) - written_at).total_seconds() < 900
         assert site.digest(B) == untouched
 
         # The current half is back: the group starts by itself, and the stale half counts again after its resilver.

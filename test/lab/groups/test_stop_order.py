@@ -1,7 +1,7 @@
 """A pool is never exported while a resource runs or starts on it, whatever caused the stop."""
 
 import os
-from typing import Iterator
+from collections.abc import Iterator
 
 import pytest
 

@@ -1,7 +1,7 @@
 """Operators start resources by hand. Sundog adopts them or waits, and never starts a second copy."""
 
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Iterator
 
 import pytest
 

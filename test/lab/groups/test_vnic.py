@@ -1,7 +1,7 @@
 """VNICs over a host's datalink, including VNICs in the network namespace of another process, as in a zone."""
 
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Iterator
 
 import pytest
 

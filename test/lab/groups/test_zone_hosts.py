@@ -3,8 +3,8 @@
 Solaris has no `svcs -z`, so the services of a zone are checked differently there.
 """
 
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Iterator
 
 import pytest
 

@@ -3,9 +3,10 @@
 import re
 import subprocess
 import sys
-from contextlib import contextmanager
+from collections.abc import Iterator
+from contextlib import AbstractContextManager, contextmanager
 from types import SimpleNamespace
-from typing import Any, ContextManager, Iterator
+from typing import Any
 
 from lab.console.window import Window, open_window
 from lab.example import PASSWORD, PROMPTED_COMMAND, TOP, WITHIN_S, Example
@@ -92,7 +93,7 @@ class Fleet:
         """Return a file's text. A service that has just been enabled may not have written the file yet."""
         return self.web.until(f"{host} has {path}", lambda: self.web.sh(host, f"cat {path}", check=False))
 
-    def open_console(self, browser: Any) -> ContextManager[Window]:
+    def open_console(self, browser: Any) -> AbstractContextManager[Window]:
         """Return a browser window in which ann has logged in to the console on office."""
         port = forward_port(self.lab, self.office.address("office"))
         return open_window(browser, SimpleNamespace(url=f"https://127.0.0.1:{port}"), "ann")

@@ -1,8 +1,9 @@
 """Linux hosts in the lab, with helpers to operate them and to wait for their state."""
 
 import os
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from typing import Any, Iterator, Sequence
+from typing import Any
 
 from lab.site import Site
 from sunlab.lab import Lab

@@ -1,8 +1,9 @@
 """A real Pacemaker cluster on Linux hosts of the lab, started by Debian's own systemd units."""
 
 import secrets
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from typing import Any, Iterator, Mapping, Optional, Sequence
+from typing import Any
 from xml.etree import ElementTree
 
 from lab.linux.hosts import LinuxSite, linux_hosts
@@ -39,7 +40,7 @@ def name_value_pairs(owner: str, element: str, values: Mapping[str, str]) -> str
     return f'<{element} id="{owner}-{element}">{rows}</{element}>'
 
 
-def primitive(name: str, agent: str, values: Optional[Mapping[str, str]] = None, interval: str = "5s") -> str:
+def primitive(name: str, agent: str, values: Mapping[str, str] | None = None, interval: str = "5s") -> str:
     """Return a resource in the CIB. `agent` is a name such as ocf:pacemaker:Dummy or systemd:nginx."""
     standard, *provider, kind = agent.split(":")
     attributes = f'class="{standard}" type="{kind}"' + "".join(f' provider="{one}"' for one in provider)
@@ -76,7 +77,7 @@ class PacemakerSite(LinuxSite):
         """Return the cluster's state as `ask` sees it. The element is empty if Pacemaker does not answer there."""
         return ElementTree.fromstring(self.sh(ask, "crm_mon --output-as=xml", check=False) or "<none/>")
 
-    def runs_on(self, ask: str, name: str) -> Optional[str]:
+    def runs_on(self, ask: str, name: str) -> str | None:
         """Return the node on which all resources of a group are started, or None."""
         nodes = set()
         for resource in self.crm_mon(ask).findall(f"resources/group[@id='{name}']/resource"):

@@ -1,8 +1,8 @@
 """Real ZFS on disks that two lab hosts share: refused imports, forced imports, and the state after a power cut."""
 
 import subprocess
+from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import Iterator
 
 import pytest
 

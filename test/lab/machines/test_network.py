@@ -1,8 +1,8 @@
 """The lab's networks: cutting a host off, cutting one direction or one pair of hosts, and healing the cut."""
 
 import subprocess
+from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import Iterator
 
 import pytest
 

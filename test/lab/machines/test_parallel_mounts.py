@@ -1,6 +1,6 @@
 """Mounts and unmounts of different ZFS file systems do not disturb each other, as when many zones attach at once."""
 
-from typing import Iterator
+from collections.abc import Iterator
 
 import pytest
 

@@ -4,7 +4,7 @@ import fcntl
 import os
 import sys
 import termios
-from typing import Iterator
+from collections.abc import Iterator
 
 import pytest
 

@@ -1,7 +1,7 @@
 """However slowly the owner's host goes down, it has stopped writing before the next owner starts."""
 
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Iterator
 
 import pytest
 

@@ -7,8 +7,9 @@ import contextlib
 import errno
 import itertools
 import os
+from collections.abc import Callable
 from pathlib import Path
-from typing import Callable, NamedTuple, Optional
+from typing import NamedTuple
 
 import pytest
 
@@ -285,10 +286,10 @@ class Remedy(NamedTuple):
     """The commands in the advice are typed as they stand, unless it has `words` that need to be followed `by_hand`."""
 
     trouble: Callable
-    problem: Optional[str]  # None if only a verification shows the fault
-    fault: Optional[FaultCode] = None
+    problem: str | None  # None if only a verification shows the fault
+    fault: FaultCode | None = None
     words: str = ""
-    by_hand: Optional[Callable] = None
+    by_hand: Callable | None = None
     host: str = "standby"
 
 

@@ -1,6 +1,6 @@
 """An address moves between hosts: neighbours learn the move at once, and an address in use is a duplicate."""
 
-from typing import Iterator
+from collections.abc import Iterator
 
 import pytest
 

@@ -1,8 +1,8 @@
 """A node boots another boot environment, which has a clone of the file system with its vote file."""
 
 import json
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Iterator
 
 import pytest
 

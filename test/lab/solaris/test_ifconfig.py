@@ -1,7 +1,7 @@
 """The legacy command ifconfig shows and changes the same interfaces and addresses as ipadm."""
 
 import os
-from typing import Iterator
+from collections.abc import Iterator
 
 import pytest
 

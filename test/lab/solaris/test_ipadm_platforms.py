@@ -1,7 +1,7 @@
 """ipadm and dladm on illumos and Solaris: output, errors, and persistence across a boot."""
 
 import os
-from typing import Iterator
+from collections.abc import Iterator
 
 import pytest
 

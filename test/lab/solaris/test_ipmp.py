@@ -1,7 +1,7 @@
 """IPMP: the addresses of a group move off a link whose cable is pulled, and stay reachable for clients."""
 
 import os
-from typing import Iterator
+from collections.abc import Iterator
 
 import pytest
 

@@ -3,7 +3,7 @@
 import base64
 import os
 import subprocess
-from typing import Iterator
+from collections.abc import Iterator
 
 import pytest
 

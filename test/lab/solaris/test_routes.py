@@ -3,7 +3,7 @@
 import os
 import select
 import subprocess
-from typing import Iterator
+from collections.abc import Iterator
 
 import pytest
 

@@ -1,8 +1,8 @@
 """The context in which SMF methods run, and unusual methods that svc.startd must survive (smf_method(7))."""
 
 import signal
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Iterator
 
 import pytest
 

@@ -5,7 +5,7 @@ Enabling and disabling, goals, attach and detach are tested in test/conformance/
 
 import os
 import time
-from typing import Callable, Iterator
+from collections.abc import Callable, Iterator
 
 import pytest
 

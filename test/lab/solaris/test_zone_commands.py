@@ -7,7 +7,7 @@ import os
 import re
 import signal
 import subprocess
-from typing import Iterator
+from collections.abc import Iterator
 
 import pytest
 

@@ -4,8 +4,8 @@ Behaviour that the commands of a single host can show is tested in test/conforma
 """
 
 import subprocess
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Iterator
 
 import pytest
 

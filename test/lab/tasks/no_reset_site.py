@@ -1,8 +1,8 @@
 """A cluster whose coordinators stop and start while its hosts keep running."""
 
+from collections.abc import Iterator
 from functools import partial
 from pathlib import Path
-from typing import Iterator
 
 from lab.shared_pool import service_state
 from lab.site import COORDINATOR, Site

@@ -4,8 +4,9 @@ import json
 import os
 import signal
 import subprocess
+from collections.abc import Iterator
 from contextlib import ExitStack
-from typing import IO, Iterator
+from typing import IO
 
 import pytest
 

@@ -1,8 +1,8 @@
 """A client misses no response while a third node is added and removed and coordinators are restarted."""
 
 import json
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Iterator
 
 import pytest
 

@@ -4,8 +4,8 @@ reinstalled twice.
 
 import json
 import shutil
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Iterator
 
 import pytest
 

@@ -6,8 +6,8 @@ real upgrade, set NEWER_POSTGRES to the directory of a later version's programs,
 
 import os
 import re
+from collections.abc import Callable, Iterator
 from pathlib import Path
-from typing import Callable, Iterator, Optional
 
 import pytest
 import yaml
@@ -106,7 +106,7 @@ def read_blocks(heading: str) -> list[str]:
     return re.findall(r"(?ms)^```\w*\n(.*?)^```$", section(heading, PAGE))
 
 
-def type_block(site: ReplicaSite, block: str, edit: Optional[Callable[[str], str]] = None) -> None:
+def type_block(site: ReplicaSite, block: str, edit: Callable[[str], str] | None = None) -> None:
     """Run the block's commands, which must succeed. `edit` stands in for vi."""
     steps = [(node, command) for nodes, command in PROMPTED_COMMAND.findall(block) for node in nodes.split(",")]
     assert steps

@@ -1,8 +1,8 @@
 """SMF on one host refuses the instances of one group: how that is reported, what keeps running, and the repair."""
 
 import json
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Iterator
 
 import pytest
 

@@ -1,7 +1,7 @@
 """No host is reset when a host is renamed, timeouts change, or coordinators stop while their groups run."""
 
 import shlex
-from typing import Iterator
+from collections.abc import Iterator
 
 import pytest
 

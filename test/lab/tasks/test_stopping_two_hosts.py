@@ -1,8 +1,8 @@
 """A disabled coordinator of a two-node cluster waits for a process that uses its pool, and no host is reset."""
 
 import subprocess
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Iterator
 
 import pytest
 

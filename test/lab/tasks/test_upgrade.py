@@ -1,10 +1,10 @@
 """Upgrades Solaris hosts from an earlier release to this tree one by one, while groups run and a client polls."""
 
 import subprocess
+from collections.abc import Iterator
 from contextlib import ExitStack, suppress
 from functools import partial
 from pathlib import Path
-from typing import Iterator
 
 import pytest
 

@@ -1,7 +1,7 @@
 """The tests of one file share their labs."""
 
+from collections.abc import Iterator
 from contextlib import closing
-from typing import Iterator
 
 import pytest
 

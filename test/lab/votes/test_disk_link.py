@@ -1,10 +1,10 @@
 """Hosts that have only their quorum disk. test/unit/scenarios/availability/test_disk_link.py has the other cases."""
 
 import time
+from collections.abc import Iterator
 from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
-from typing import Iterator
 
 import pytest
 

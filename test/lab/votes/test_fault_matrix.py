@@ -1,7 +1,6 @@
 """Two hosts and a quorum disk in a partition. test/unit/scenarios/test_fault_matrix.py has the other faults."""
 
 from pathlib import Path
-from typing import Optional
 
 import pytest
 
@@ -30,7 +29,7 @@ def nodes_with_address(site: ReusableSite) -> list[str]:
     return [node for node in NODES if site.has_address(node)]
 
 
-def leased_owner(site: ReusableSite) -> Optional[str]:
+def leased_owner(site: ReusableSite) -> str | None:
     """Return the node that has a lease and, by its own ledger, runs the group."""
     return next(
         (

@@ -1,8 +1,8 @@
 """While the standby is off for maintenance, a pause of the array or the witness does not reset the only server."""
 
 import time
+from collections.abc import Callable
 from pathlib import Path
-from typing import Callable
 
 import pytest
 

@@ -1,7 +1,7 @@
 """Quorum disks as real hosts have them: with different controller numbers, a volatile cache, or a pool beside them."""
 
 import json
-from typing import Iterator
+from collections.abc import Iterator
 
 import pytest
 

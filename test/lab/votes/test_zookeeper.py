@@ -1,8 +1,8 @@
 """Two hosts whose ledger is kept by a ZooKeeper ensemble on a third site."""
 
 import json
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Iterator
 
 import pytest
 

@@ -4,7 +4,7 @@ A voter has accepted a value when it stores the writer's block under (ballot, ve
 a higher ballot (Gafni & Lamport, 2003: phase 2). A value that a majority of voters has accepted is chosen permanently.
 """
 
-from typing import Callable, Iterable, Mapping, Optional
+from collections.abc import Callable, Iterable, Mapping
 
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.frames import Ballot, Block
@@ -30,7 +30,7 @@ class LedgerChain:
         chosen: Callable[[Ledger, Ledger], None],
         alive: Callable[[str, str], bool] = lambda holder, life: True,
         binds: Callable[[str], None] = lambda writer: None,
-        first: Optional[Ledger] = None,
+        first: Ledger | None = None,
     ) -> None:
         self.holders = frozenset(holders)
         self.alive = alive
@@ -132,7 +132,7 @@ class LedgerChain:
         self._undecided = {at: value for at, value in self._values.items() if at[1] > ledger.version}
         self._on_chosen(before, ledger)
 
-    def why_not_chosen(self, ledger: Ledger) -> Optional[str]:
+    def why_not_chosen(self, ledger: Ledger) -> str | None:
         """Return why `ledger`, which a node considers chosen, is not chosen; None if it is."""
         if not ledger.version and ledger == Ledger(format=ledger.format, forced=ledger.forced):
             return None  # the node has no ledger, and knows only its generation

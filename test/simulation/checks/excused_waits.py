@@ -1,6 +1,6 @@
 """Derives the exemptions for a group that is down, under the rule of exemptions.py."""
 
-from typing import TYPE_CHECKING, Optional
+from typing import TYPE_CHECKING
 
 from simulation.checks import exemptions
 from simulation.checks.exemptions import Exemption
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from simulation.world import World
 
 
-def find_present_cause(world: "World", group: str, stable: set[str]) -> Optional[Exemption]:
+def find_present_cause(world: "World", group: str, stable: set[str]) -> Exemption | None:
     """Return the exemption for an order or a fault that keeps the stable hosts from running the group now."""
     ledger = world.invariants.latest
     owner = world.entry(group).owner
@@ -82,7 +82,7 @@ def _is_data_missing(world: "World", group: str, machines: list["Machine"]) -> b
     return len(sound) < len(nodes) and not list_hosts_with_data(world, group, sound)
 
 
-def find_need_for_operator(world: "World", group: str) -> Optional[Exemption]:
+def find_need_for_operator(world: "World", group: str) -> Exemption | None:
     """Return the exemption for a group that safety or the configuration keeps down even without any fault."""
     entry = world.entry(group)
     owner = world.machines.get(entry.owner or "")

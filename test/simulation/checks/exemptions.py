@@ -5,7 +5,8 @@ configuration. It may read the ledger to narrow an exemption, but never to estab
 not imported from the product.
 """
 
-from typing import Mapping, NamedTuple
+from collections.abc import Mapping
+from typing import NamedTuple
 
 #: Every group must serve this soon after the last fault.
 SERVICE_LIMIT_S = 60.0

@@ -11,7 +11,8 @@ may have taken over, and nothing excuses their start. Before any other action in
 such a host off, as docs/disaster-recovery.md requires.
 """
 
-from typing import TYPE_CHECKING, Optional, Sequence
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
 
 from simulation.checks.chosen_ledgers import LedgerChain
 from sundog.core.lead import forced_quorum
@@ -57,7 +58,7 @@ class ForcedQuorums:
             and any({(link, at, key), (link, key, at)}.isdisjoint(wire.cuts) for link in wire.qualities)
         ]
 
-    def force(self, at: str) -> Optional[forced_quorum.ForceRefusal]:
+    def force(self, at: str) -> forced_quorum.ForceRefusal | None:
         """Run `sundog quorum force --yes` on host `at`. Return the reason for a refusal, or None."""
         machine = self.world.machines[at]
         machines = self.reachable_machines(at)

@@ -1,6 +1,7 @@
 """Checks L1 and R1: how long each group stays down while there is a stable partition (liveness.py)."""
 
-from typing import TYPE_CHECKING, Iterator
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
 
 from simulation.checks import excused_waits, exemptions
 from simulation.checks.exemptions import Exemption

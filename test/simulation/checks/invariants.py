@@ -26,7 +26,8 @@ L is `timing.timeout`.
 H1, about the reported health, is in reported_health.py. F1 and F2, about forced quorums, are in forced_quorums.py.
 """
 
-from typing import TYPE_CHECKING, Iterable, Optional, Sequence
+from collections.abc import Iterable, Sequence
+from typing import TYPE_CHECKING
 
 from simulation.checks import placement_rules
 from simulation.checks.chosen_ledgers import LedgerChain, LedgerDiverged
@@ -70,7 +71,7 @@ class InvariantViolation(AssertionError):
     `script`, `at` (virtual seconds) and `lanes` are set if the violation happened in a random run.
     """
 
-    script: Optional[Script] = None
+    script: Script | None = None
     at = 0.0
     lanes: Sequence[TraceLine] = ()
 
@@ -464,7 +465,7 @@ class Invariants:
                 )
 
     def _check_transition(self, name: str, old: GroupEntry, new: GroupEntry) -> None:
-        violation: Optional[str] = None
+        violation: str | None = None
         if new.epoch == old.epoch:
             # Only after an unproven stop may a blocked group start again, and only on its owner (rule 10).
             is_unproven = old.state == STOP_FAILED and old.cause.code == codes.STOP_UNPROVEN

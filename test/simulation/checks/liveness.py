@@ -22,8 +22,9 @@ partition while hosts across a cut, too recently disturbed to be stable, have a 
 """
 
 from collections import Counter
+from collections.abc import Sequence
 from itertools import combinations
-from typing import TYPE_CHECKING, Sequence
+from typing import TYPE_CHECKING
 
 from simulation.checks import exemptions
 from simulation.checks.group_waits import WaitChecker

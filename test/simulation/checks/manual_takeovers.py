@@ -6,7 +6,8 @@ ID. It ends with the group's next start anywhere, when the group is left without
 forced quorum.
 """
 
-from typing import TYPE_CHECKING, Callable
+from collections.abc import Callable
+from typing import TYPE_CHECKING
 
 from simulation.checks.placement_rules import needs_request
 from sundog.core.cause import codes

@@ -17,7 +17,7 @@ L is `timing.timeout`. Stable hosts are defined in checks/liveness.py.
   other host could take.
 """
 
-from typing import TYPE_CHECKING, Union
+from typing import TYPE_CHECKING
 
 from simulation.checks.placement_rules import automatic_nodes
 from sundog.config.diff import resources_to_stop
@@ -224,7 +224,7 @@ class RecoveryChecker:
             for resource in resources_to_stop(old, new, group):
                 self._restarts.pop((machine.run, group, resource), None)
 
-    def check_restart(self, machine: "Machine", order: Union[Restart, AnswerRestart]) -> None:
+    def check_restart(self, machine: "Machine", order: Restart | AnswerRestart) -> None:
         key = machine.run, order.group, order.resource
         steps = (
             next(

@@ -10,7 +10,8 @@ been suspended.
 * D4: No round is received into a dataset that is in use (hardware/replication.py).
 """
 
-from typing import TYPE_CHECKING, Mapping, Optional
+from collections.abc import Mapping
+from typing import TYPE_CHECKING
 
 from sundog.core.cause import codes
 from sundog.core.ledger.ledger import ONLINE, STOPPING, GroupEntry, Ledger
@@ -47,7 +48,7 @@ class WriteHistory:
         self.tenures = [Tenure("the original", 0.0, 86400.0, 0.0)]
         self.consents: set[str] = set()  # the nodes on which an operator has accepted a loss for the next start
         self.losses_s: list[float] = []  # for each start that lacks writes of the last owner: how many seconds
-        self._planned: Optional[GroupEntry] = None  # a planned stop that no failure has followed yet
+        self._planned: GroupEntry | None = None  # a planned stop that no failure has followed yet
 
     def begin_tenure(self, machine: "Machine", name: str, content: Content, max_loss_s: float) -> Tenure:
         """Check D2 and D3 for a copy that is about to be mounted, and return the tenure of its writes."""

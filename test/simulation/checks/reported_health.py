@@ -12,8 +12,9 @@ The simulator has no daemons that exchange reports, so the leader gets them dire
 current.
 """
 
+from collections.abc import Iterator
 from dataclasses import replace
-from typing import TYPE_CHECKING, Iterator, NamedTuple, Optional
+from typing import TYPE_CHECKING, NamedTuple
 
 from simulation.checks.placement_rules import automatic_nodes
 from simulation.hardware.health_checks import CHECK_INTERVAL_S
@@ -56,7 +57,7 @@ class HealthChecker:
         self.world = world
         self.verdicts: dict[str, int] = {}
         self._state: object = None
-        self._changed_at: Optional[float] = None  # None if this state has been checked
+        self._changed_at: float | None = None  # None if this state has been checked
         self._every_s = world.cluster.timing.timeout_s / _POLLS_PER_TIMEOUT
         world.timeline.at(world.now, self._poll)
 

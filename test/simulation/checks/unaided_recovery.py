@@ -7,8 +7,6 @@ A resource that runs, and stays ill until its next start, gets more time but no 
 pauses double, and the last one can be as long as the illness before it.
 """
 
-from typing import Optional
-
 from simulation.checks import exemptions
 from simulation.checks.excused_waits import find_need_for_operator, find_required_manual_standby, list_held_groups
 from simulation.checks.exemptions import SERVICE_LIMIT_S, Exemption
@@ -140,7 +138,7 @@ class RecoveryJudge:
         self._world.exemptions[exemption.name] += 1
         return True
 
-    def _find_need(self, group: str) -> Optional[Exemption]:
+    def _find_need(self, group: str) -> Exemption | None:
         world = self._world
         allowed = allowed_nodes(world.cluster, world.invariants.latest, group)
         fenced = {key for key, machine in world.machines.items() if machine.is_disk_fenced}

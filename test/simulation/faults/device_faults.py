@@ -1,6 +1,6 @@
 """Faults of clocks, which stop or are set, and of fence devices."""
 
-from typing import TYPE_CHECKING, Optional
+from typing import TYPE_CHECKING
 
 from simulation.faults.fault_mixin import FaultKind, FaultMixin
 from simulation.hardware.fence_devices import PowerSwitch
@@ -62,7 +62,7 @@ class DeviceFaults(FaultMixin):
 
     # ---- fence devices
 
-    def _device(self) -> Optional[PowerSwitch]:
+    def _device(self) -> PowerSwitch | None:
         return self.world.devices[self.random.choice(sorted(self.world.devices))] if self.world.devices else None
 
     def degrade_fence_device(self) -> bool:

@@ -1,6 +1,7 @@
 """The interface that `Storm` provides to the mixin classes that define its faults."""
 
-from typing import TYPE_CHECKING, Callable, Optional
+from collections.abc import Callable
+from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from simulation.fault_script import RecordingRandom
@@ -22,7 +23,7 @@ class FaultMixin:
     def random_duration(self) -> float:
         raise NotImplementedError
 
-    def pick_machine(self) -> "Optional[Machine]":
+    def pick_machine(self) -> "Machine | None":
         raise NotImplementedError
 
     def _pick_group(self) -> str:

@@ -1,6 +1,7 @@
 """Network faults: one-way and two-way cuts, partitions, rings, lossy links and unreachable ping targets."""
 
-from typing import TYPE_CHECKING, Callable
+from collections.abc import Callable
+from typing import TYPE_CHECKING
 
 from simulation.faults.fault_mixin import FaultKind, FaultMixin
 from simulation.hardware.network import LinkQuality

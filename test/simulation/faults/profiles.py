@@ -1,8 +1,8 @@
 """Profiles of random runs: the clusters to generate, the rate of faults, and the weight of each fault kind."""
 
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from random import Random
-from typing import Callable, Mapping, Optional
 
 from simulation import group_rules, site_layouts
 from simulation.world import World
@@ -217,8 +217,8 @@ class Profile:
     disks: tuple[int, ...] = ()  # number of quorum devices; if empty, one is added mainly as a tie-breaker
     links: tuple[int, ...] = (1, 1, 2)
     drifts: tuple[float, ...] = (0.02, 0.02, 0.05)
-    weights: Optional[Mapping[str, float]] = None
-    honest: Optional[bool] = None
+    weights: Mapping[str, float] | None = None
+    honest: bool | None = None
     mirrored: float = 0.0  # the share of worlds whose pools are mirrors
     replicated: bool = False  # the first group, and most others, have replicated data
     identified: bool = False  # every node has a fence device that can be verified as its own controller

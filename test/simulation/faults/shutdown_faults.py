@@ -1,6 +1,7 @@
 """Planned work during a storm: coordinators that are disabled and enabled again, drains and suspensions."""
 
-from typing import TYPE_CHECKING, Callable
+from collections.abc import Callable
+from typing import TYPE_CHECKING
 
 from sundog.core.lead import vote_handover
 from sundog.core.ledger._node_readiness import SHUTDOWN_MARK

@@ -1,6 +1,6 @@
 """Loss of a site: an operator forces quorum on the survivors, and the lost hosts and quorum devices return later."""
 
-from typing import Sequence
+from collections.abc import Sequence
 
 from simulation.faults.fault_mixin import FaultKind, FaultMixin
 from simulation.faults.wan_faults import cut_wan

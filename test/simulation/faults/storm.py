@@ -1,11 +1,11 @@
 """A storm of random faults. Each fault breaks something, and repairs it after a while."""
 
 from collections import deque
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from random import Random
-from typing import Callable, Mapping, Optional, Sequence
 
 from simulation.fault_script import Fault, FaultNotApplicable, RecordingRandom, prepare_replay
 from simulation.faults.config_faults import ConfigFaults
@@ -51,9 +51,9 @@ class Storm(
         self,
         world: World,
         every_s: float = 4.0,
-        factors: Optional[Mapping[str, float]] = None,
-        script: Optional[Sequence[Fault]] = None,
-        weights: Optional[Mapping[str, float]] = None,
+        factors: Mapping[str, float] | None = None,
+        script: Sequence[Fault] | None = None,
+        weights: Mapping[str, float] | None = None,
     ) -> None:
         self.world = world
         self.every_s = every_s
@@ -146,7 +146,7 @@ class Storm(
         self._inject(Fault(self.world.now, kind), None)
         self._schedule_next()
 
-    def _inject(self, fault: Fault, script: Optional[deque[object]]) -> None:
+    def _inject(self, fault: Fault, script: deque[object] | None) -> None:
         """Inject a fault, and record it unless it found nothing to break."""
         notes_before = self.world.note_count
         try:
@@ -173,7 +173,7 @@ class Storm(
 
     # ---- random choices
 
-    def pick_machine(self) -> Optional[Machine]:
+    def pick_machine(self) -> Machine | None:
         up = [machine for machine in self.world.machines.values() if self.world.is_up(machine.key)]
         # Faults of the leader and of owners matter most, so half of the picks are among them.
         critical = [m for m in up if m.leads or (m.smf is not None and m.smf.active)]
@@ -370,7 +370,7 @@ class Storm(
         return True
 
 
-def _preflight(unfit: Optional[dict[str, str]] = None) -> PreflightChecked:
+def _preflight(unfit: dict[str, str] | None = None) -> PreflightChecked:
     return PreflightChecked(dict(unfit or {}))
 
 

@@ -3,8 +3,9 @@
 A voter loses its storage only while a majority of every set that may be active keeps theirs. No cluster survives more.
 """
 
+from collections.abc import Callable
 from dataclasses import replace
-from typing import TYPE_CHECKING, Callable, Optional
+from typing import TYPE_CHECKING
 
 from simulation.hardware.machine import Machine
 from simulation.world import World
@@ -116,7 +117,7 @@ class VoterFaults:
             return False
         if self.random.random() < 0.5:
             machine.power_off()
-            back: Callable[[], Optional[object]] = machine.power_on
+            back: Callable[[], object | None] = machine.power_on
         else:
             machine.kill_daemon()
             back = machine.start_daemon

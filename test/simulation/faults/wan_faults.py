@@ -1,6 +1,6 @@
 """Faults between sites, and operators who request takeovers at bad moments."""
 
-from typing import Callable
+from collections.abc import Callable
 
 from simulation.faults.fault_mixin import FaultKind, FaultMixin
 from simulation.hardware.machine import Machine

@@ -1,6 +1,6 @@
 """The health model reports the right problems for each fault, and H1 detects a model that misses one."""
 
-from typing import Callable
+from collections.abc import Callable
 
 import pytest
 

@@ -1,6 +1,6 @@
 """Simulated fence devices, which can be slow, fail, hang, report late, or be unreachable from some nodes."""
 
-from typing import TYPE_CHECKING, Optional
+from typing import TYPE_CHECKING
 
 from sundog.config.model import FenceLevel
 from sundog.core.messages import effects
@@ -26,7 +26,7 @@ class PowerSwitch:
         self.orders = 0
         self.readings = 0
         self.reads_host = node  # the machine whose power it reports
-        self.stale_state: Optional[bool] = None  # a state that it reports whatever the power is
+        self.stale_state: bool | None = None  # a state that it reports whatever the power is
         self.last_ended_boot = -1  # the last boot of the host that is known to have ended
         self.unreachable: set[str] = set()  # machines that cannot reach the device
         self.repair()

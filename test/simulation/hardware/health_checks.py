@@ -5,7 +5,7 @@ give the same result.
 """
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Optional, Union
+from typing import TYPE_CHECKING
 
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
@@ -59,7 +59,7 @@ class ActiveFaults:
         self._began_at: dict[ResourceFault, float] = {}
         self._ended_at: dict[ResourceFault, float] = {}
 
-    def find(self, host: str, group: str, resource: str) -> Optional[ResourceFault]:
+    def find(self, host: str, group: str, resource: str) -> ResourceFault | None:
         return next((fault for fault in self.active if fault.affects(host, group, resource)), None)
 
     def ill_since(self, group: str) -> float:
@@ -105,7 +105,7 @@ class SimulatedMonitord:
         self._free_at = 0.0  # keeps the results in order
         self._run = 0  # results of an earlier run are dropped
         # the results that the coordinator has, or None while it awaits one; a check without an entry has always passed
-        self._received: dict[tuple[str, str], Optional[CheckResult]] = {}
+        self._received: dict[tuple[str, str], CheckResult | None] = {}
         self._patient_until: dict[str, float] = {}  # by group
         self._assessed: dict[str, ServiceAssessed] = {}
 
@@ -177,16 +177,16 @@ class SimulatedMonitord:
                     else ResourceHealthy(group, resource.name),
                 )
 
-    def _send_result(self, epoch: int, event: Union[ResourceUnhealthy, ResourceHealthy]) -> None:
+    def _send_result(self, epoch: int, event: ResourceUnhealthy | ResourceHealthy) -> None:
         now = self.machine.world.now
         self._free_at = max(self._free_at, now + _CHECK_DURATION_S + self.slow_s)
         self.machine.later(self._free_at - now, self._deliver, self._run, epoch, event)
 
-    def _deliver(self, run: int, epoch: int, event: Union[ResourceUnhealthy, ResourceHealthy]) -> None:
+    def _deliver(self, run: int, epoch: int, event: ResourceUnhealthy | ResourceHealthy) -> None:
         if run == self._run:
             self.machine.daemon_later(0.001, self._receive, epoch, event)
 
-    def _receive(self, epoch: int, event: Union[ResourceUnhealthy, ResourceHealthy]) -> None:
+    def _receive(self, epoch: int, event: ResourceUnhealthy | ResourceHealthy) -> None:
         """Pass a result to the core.
 
         The coordinator knows its epoch, but not whether the resource has restarted since.

@@ -1,6 +1,7 @@
 """A simulated host: power, clocks, failfast and local storage. Its coordinator is in machine.py."""
 
-from typing import TYPE_CHECKING, Any, Callable, Optional
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any
 
 from simulation.hardware.health_checks import SimulatedMonitord
 from simulation.hardware.smf import SimulatedSmf
@@ -21,7 +22,7 @@ _AFTER_S = 0.001  # delay after which the consequences of an instant are visible
 class SimulatedHost:
     """One host. `key` identifies it in the world, and `name` is its node name, which two hosts may share."""
 
-    node: Optional[Node]  # the core, while the coordinator runs
+    node: Node | None  # the core, while the coordinator runs
 
     def __init__(self, world: "World", key: str, name: str, hostid: str, clock: Clock) -> None:
         self.world = world
@@ -39,19 +40,19 @@ class SimulatedHost:
         self.files = 1  # how many vote files this host has had
         self.stored = VoteState(store_id=f"{key}.1")  # on disk
         self.distrusted = ""  # why the vote file cannot be trusted
-        self.cluster: Optional[Cluster] = None  # on disk, once the first configuration has been replaced
-        self.timeout_s: Optional[float] = None  # on disk, where it differs from the other nodes'
+        self.cluster: Cluster | None = None  # on disk, once the first configuration has been replaced
+        self.timeout_s: float | None = None  # on disk, where it differs from the other nodes'
         self.timing = world.cluster.timing  # from its coordinator's configuration
         self.pace = self.timing  # the timing that its coordinator currently uses
         self.leased_by = self.timing  # the timing of its newest lease
         self.stored_configs: set[str] = set()  # on disk: digests of the stored configurations
         self.holders: dict[str, DiskHolder] = {}  # on disk: quorum devices of this and earlier configurations
         self.left = ""  # why the coordinator has exited permanently
-        self.deadline: Optional[float] = None
-        self.final_deadline: Optional[float] = None  # of an announced reset; `deadline` is never later
+        self.deadline: float | None = None
+        self.final_deadline: float | None = None  # of an announced reset; `deadline` is never later
         self.controller = f"bmc-{key}"  # the address that its own controller reports
         self.deadline_by = world.cluster.timing  # the timing of the lease behind the deadline
-        self.smf: Optional[SimulatedSmf] = None
+        self.smf: SimulatedSmf | None = None
         self.monitor: SimulatedMonitord  # set at the first power-on
         self._unfit: dict[str, str] = {}
         self.bad_monitors: tuple[str, ...] = ()  # failed host monitors

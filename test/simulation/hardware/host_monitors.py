@@ -3,8 +3,6 @@
 Scenarios attach this to a world. Random runs have no host monitors.
 """
 
-from typing import Optional
-
 from simulation.world import World
 from sundog.config.model import Monitor
 from sundog.core.messages.check_result import GOOD, CheckResult, failed_check
@@ -34,8 +32,8 @@ class HostMonitors:
         self._world = world
         self._machine = world.machines[key]
         self._monitors = monitors
-        self._run: Optional[int] = None
-        self._sent: Optional[object] = None
+        self._run: int | None = None
+        self._sent: object | None = None
         self.recovery = HostRecovery()
         self.faults: set[str] = set()
         self.actions: list[str] = []  # "script", "final script" or "reset"

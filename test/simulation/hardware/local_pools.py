@@ -1,6 +1,7 @@
 """Faults of the local pools that hold replicas. Each host has one such pool."""
 
-from typing import TYPE_CHECKING, Callable, NamedTuple, Optional
+from collections.abc import Callable
+from typing import TYPE_CHECKING, NamedTuple
 
 from simulation.hardware.health_checks import ResourceFault
 from sundog.kinds import RESET
@@ -59,7 +60,7 @@ class LocalPools:
     def is_stalled(self, key: str) -> bool:
         return key in self.dead or key in self.hung
 
-    def read_suspension(self, machine: "Machine") -> Optional[bool]:
+    def read_suspension(self, machine: "Machine") -> bool | None:
         """Return whether the kernel calls the pool suspended, or None if it does not answer."""
         if machine.key in self.dead:
             return self.dead[machine.key].boot == machine.boot

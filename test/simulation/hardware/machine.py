@@ -5,8 +5,9 @@ power, the coordinator dies, or everything freezes in the middle of a step.
 """
 
 from collections import deque
+from collections.abc import Callable
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any, Callable, Optional
+from typing import TYPE_CHECKING, Any
 
 from simulation.hardware.host import Call, SimulatedHost
 from simulation.hardware.network import Frame
@@ -29,7 +30,7 @@ _TICK = events.Tick()
 _SHORTEST_TICK_S = 0.001
 _SOCKET_BUFFER = 500
 
-PermitAnswer = Callable[[Optional[effects.AnswerPermit]], None]
+PermitAnswer = Callable[[effects.AnswerPermit | None], None]
 
 
 class Machine(SimulatedHost):
@@ -38,12 +39,12 @@ class Machine(SimulatedHost):
     def __init__(self, world: "World", key: str, name: str, hostid: str, clock: Clock) -> None:
         super().__init__(world, key, name, hostid, clock)
         self.run = 0  # unique for each run of a coordinator
-        self.node: Optional[Node] = None
-        self._contacts: Optional[LeaderContacts] = None  # as the last coordinator has left them in /var/run
+        self.node: Node | None = None
+        self._contacts: LeaderContacts | None = None  # as the last coordinator has left them in /var/run
         self.rechecker = Rechecker(self)
         self.stalled = False
-        self.fetching: Optional[effects.FetchConfig] = None  # the last order
-        self.fuse: Optional[tuple[int, Callable[["Machine"], None]]] = None
+        self.fetching: effects.FetchConfig | None = None  # the last order
+        self.fuse: tuple[int, Callable[[Machine], None]] | None = None
         self._is_file_edited = False
         self._stale_step = False  # the pending effects were decided before a pause
         self._effects: deque[Effect] = deque()

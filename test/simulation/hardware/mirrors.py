@@ -9,7 +9,7 @@ drops out, and closes once the owner's coordinator has run with a lease for one 
 After the loss of an owner, the window excuses only a pool whose other half has been resilvered.
 """
 
-from typing import TYPE_CHECKING, Optional
+from typing import TYPE_CHECKING
 from zlib import crc32
 
 from sundog.core.group import stale_pool_devices
@@ -61,7 +61,7 @@ class Mirror:
         return [half for half in self.halves if half.is_up and half.is_complete]
 
     @property
-    def owner(self) -> "Optional[Machine]":
+    def owner(self) -> "Machine | None":
         pool = self.world.pools[self.pool]
         machine = pool.importer
         return machine if machine is not None and not pool.exported and machine.boot == pool.importer_boot else None
@@ -69,7 +69,7 @@ class Mirror:
     def _label(self, half: Half) -> DeviceLabel:
         return DeviceLabel(half.name, self.pool, "1", half.guid, 0, self._tree, frozenset({(1, 0)}), 0)
 
-    def judge(self, current: Tags, written: Optional[Tags]) -> stale_pool_devices.ImportVerdict:
+    def judge(self, current: Tags, written: Tags | None) -> stale_pool_devices.ImportVerdict:
         labels = [self._label(half) for half in self.halves if half.is_up]
         return stale_pool_devices.judge_import(current, labels, written)
 
@@ -93,7 +93,7 @@ class Mirror:
             half.is_known_stale = False
             half.reported_s = 0.0
 
-    def accept_loss(self, group: str, node: str, at: str = "") -> Optional[str]:
+    def accept_loss(self, group: str, node: str, at: str = "") -> str | None:
         """Accept data loss as daemon/operations/accept_data_loss.py does.
 
         Return the request's key, or None if there is no loss.
@@ -111,13 +111,13 @@ class Mirror:
 
     # ---- methods
 
-    def refusal(self, permit: Permit) -> Optional[str]:
+    def refusal(self, permit: Permit) -> str | None:
         """Return why the import is refused, as resource/parts/_pool/pool_stale_check.py decides, or None."""
         known = permit.identities
         written = device_tags.written_tags(known, self.thing)
         may_lose_half = device_tags.lost_half_key(self.thing) in known
 
-        def needs_consent(tags: Tags, written: Optional[Tags]) -> bool:
+        def needs_consent(tags: Tags, written: Tags | None) -> bool:
             verdict = self.judge(tags, written)
             return bool(verdict.stale or (verdict.unconfirmed and not may_lose_half))
 
@@ -213,12 +213,12 @@ class Mirrors:
         self.refusals = self.losses = 0
         self._by_pool: dict[str, Mirror] = {}
 
-    def of_pool(self, pool: str) -> Optional[Mirror]:
+    def of_pool(self, pool: str) -> Mirror | None:
         if self.are_used and pool not in self._by_pool:
             self._by_pool[pool] = Mirror(self.world, pool)
         return self._by_pool.get(pool)
 
-    def of_group(self, group: str) -> Optional[Mirror]:
+    def of_group(self, group: str) -> Mirror | None:
         configured = self.world.cluster.groups.get(group) if self.are_used else None
         pools = (
             [resource.params[0] for resource in configured.resources if resource.type == "zpool"]

@@ -9,7 +9,7 @@ that the core is safe while no forwarder is found.
 
 from dataclasses import dataclass, field
 from random import Random
-from typing import TYPE_CHECKING, Optional
+from typing import TYPE_CHECKING
 
 from simulation.timeline import Timeline
 from sundog.core.lead.link_health import INDIRECT_PREFIX
@@ -24,7 +24,7 @@ class Frame:
     sender: str
     boot_id: str
     incarnation: int
-    body: Optional[Body]
+    body: Body | None
     came_over: dict[int, list[str]] = field(default_factory=dict)  # receiver's run -> links
 
 
@@ -49,12 +49,12 @@ class Network:
         self.qualities = {link: LinkQuality() for link in links}
         self.cuts: set[tuple[str, str, str]] = set()  # link, from, to: machine keys
         self.ways: dict[tuple[str, str, str], LinkQuality] = {}  # overrides for one direction between two machines
-        self.machines: dict[str, list["Machine"]] = {}  # by node name
+        self.machines: dict[str, list[Machine]] = {}  # by node name
         self.wan_s: dict[tuple[str, str], float] = {}  # from, to -> the usual extra delay between their sites
-        self.forwarders: dict[tuple[str, str], "Machine"] = {}  # from, to: machine keys
+        self.forwarders: dict[tuple[str, str], Machine] = {}  # from, to: machine keys
         self.frames = 0
 
-    def send(self, sender: "Machine", to: str, body: Optional[Body]) -> None:
+    def send(self, sender: "Machine", to: str, body: Body | None) -> None:
         """Send one frame on every link that is not cut."""
         frame = Frame(sender.name, sender.boot_id, sender.incarnation, body)
         for receiver in self.machines[to]:

@@ -5,7 +5,7 @@ heartbeat interval. If `honest` is False both may, which is the case that this w
 """
 
 from random import Random
-from typing import TYPE_CHECKING, Optional
+from typing import TYPE_CHECKING
 
 from sundog.core.messages.events import PingTargetsReached
 
@@ -26,7 +26,7 @@ class PingTargets:
         self.unreached: set[str] = set()  # machines cut off from the targets
         self.missed_at: dict[str, float] = {}  # machine -> when the targets were last out of its reach
         self.hidden = False  # addresses do not answer the other node
-        self._side: Optional["Machine"] = None  # the node that reaches the targets during a partition
+        self._side: Machine | None = None  # the node that reaches the targets during a partition
         self._reached: dict[str, float] = {}  # machine -> when it last reached them
         self._alone: tuple[str, float] = ("", float("-inf"))  # the last node that alone could reach them, and when
 

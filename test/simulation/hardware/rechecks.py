@@ -1,6 +1,6 @@
 """Simulates daemon/groups/failure_rechecks.py, which checks a host again for the groups that have failed on it."""
 
-from typing import TYPE_CHECKING, Optional
+from typing import TYPE_CHECKING
 
 from sundog.core.group import failure_rechecks
 from sundog.core.ledger.failure_causes import Recheck
@@ -52,7 +52,7 @@ class Rechecker:
         self._running = False
         self.follow()
 
-    def _passes(self, group: str) -> Optional[bool]:
+    def _passes(self, group: str) -> bool | None:
         faults = [
             fault
             for fault in self.machine.world.resource_faults.active

@@ -5,9 +5,10 @@ subject of test/simulation/replication. The service follows the orders of the re
 does. checks/replicated_writes.py has the invariants.
 """
 
+from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from itertools import count
-from typing import TYPE_CHECKING, Iterable, Optional
+from typing import TYPE_CHECKING
 
 from simulation.checks.replicated_writes import Content, Tenure, WriteHistory, running_s
 from simulation.hardware.local_pools import LocalPools
@@ -47,15 +48,15 @@ class Round:
 class Copy:
     """One host's copy of a dataset, on its disks."""
 
-    def __init__(self, content: Optional[Content] = None) -> None:
+    def __init__(self, content: Content | None = None) -> None:
         self.exists = content is not None
         self.content: Content = content or {}
-        self.round: Optional[Round] = None
+        self.round: Round | None = None
         self.was_source = False
         self.timelines: tuple[tuple[int, int], ...] = ()
         self.started_txg = 0
         self.takeovers = 0
-        self.mounted: Optional[tuple[int, Tenure]] = None  # the boot that uses it, and its writes
+        self.mounted: tuple[int, Tenure] | None = None  # the boot that uses it, and its writes
 
     def report(self) -> LocalCopy:
         if self.round is None:
@@ -84,7 +85,7 @@ class Sender:
         self.next_at: dict[str, float] = {}  # by standby, in true time
         self.final_token = ""
         self.final_results: dict[str, str] = {}  # standby -> its fault, or ""
-        self.final: Optional[FinalOutcome] = None
+        self.final: FinalOutcome | None = None
 
     def admits_round(self, node: str, source: str, epoch: int) -> bool:
         """Ask the real service's check whether `node` may receive a round that `source` took at `epoch` (rule 20)."""
@@ -309,7 +310,7 @@ class Replication:
             service = self.restart_service(machine)
         service.take_orders()
 
-    def orders_of(self, machine: "Machine") -> Optional[tuple[ReplicaOrder, ...]]:
+    def orders_of(self, machine: "Machine") -> tuple[ReplicaOrder, ...] | None:
         """Return the orders of the host's running coordinator, if it has given any."""
         run, orders = self._orders.get(machine.key, (0, ()))
         return orders if run == machine.run and machine.node is not None else None
@@ -376,7 +377,7 @@ class Replication:
 
     # ---- methods
 
-    def take_over(self, machine: "Machine", dataset: str, permit: Permit) -> Optional[str]:
+    def take_over(self, machine: "Machine", dataset: str, permit: Permit) -> str | None:
         """Check and mount the copy, as the start method does. Return the reason for a refusal, or None."""
         copy = self.copy(machine.key, dataset)
         allowed = permit.replica

@@ -12,7 +12,8 @@ each stop layer by layer. If it dies, the running method finishes, and nothing e
 coordinator orders it.
 """
 
-from typing import TYPE_CHECKING, Collection, Optional
+from collections.abc import Collection
+from typing import TYPE_CHECKING
 
 from simulation.hardware.smf_group import (
     BROKEN,
@@ -439,7 +440,7 @@ class SimulatedSmf:
         else:
             self._advance(instance)
 
-    def _answered(self, instance: SmfGroup, resource: Resource, answer: Optional[AnswerPermit]) -> None:
+    def _answered(self, instance: SmfGroup, resource: Resource, answer: AnswerPermit | None) -> None:
         if answer is None:
             self._unanswered(instance, resource)
             return
@@ -567,6 +568,6 @@ class SimulatedSmf:
                 self.machine.world.record_online(self.machine, instance.name)
             self._send_event(event, run)
 
-    def _send_event(self, event: events.Event, run: Optional[int] = None) -> None:
+    def _send_event(self, event: events.Event, run: int | None = None) -> None:
         if run is None or run == self.machine.run:
             self.machine.daemon_later(0.001 + 0.004 * self.random.random(), self.machine.handle_event, event)

@@ -1,7 +1,7 @@
 """The state of one group in a simulated host's SMF."""
 
+from collections.abc import Iterable
 from dataclasses import dataclass, field
-from typing import Iterable, Optional
 
 from sundog.config.model import Resource
 
@@ -29,7 +29,7 @@ class SmfGroup:
     states: dict[str, str]
     order: str = DOWN
     epoch: int = 0
-    reporting: Optional[int] = None
+    reporting: int | None = None
     busy: bool = False  # a method is running
     enabled: bool = False  # the group's own instance
     active: set[str] = field(default_factory=set)

@@ -4,8 +4,9 @@ A quorum device has two slots for each writer, and the older one is overwritten,
 only itself. As in ZFS, a pool counts as imported by the host in its label until it is exported (zpool(8)).
 """
 
+from collections.abc import Callable
 from random import Random
-from typing import TYPE_CHECKING, Callable, Optional
+from typing import TYPE_CHECKING
 
 from simulation.timeline import Timeline
 from sundog.core.messages.effects import WriteDisk
@@ -43,7 +44,7 @@ class SimulatedQuorumDevice:
         self._hanging: list[Callable[[], None]] = []
         self._count = 0
         self._landed: dict[str, int] = {}  # writer -> number of its newest stored write
-        self._busy: dict[tuple[str, int], Optional[WriteDisk]] = {}  # (machine, run) -> the newest waiting request
+        self._busy: dict[tuple[str, int], WriteDisk | None] = {}  # (machine, run) -> the newest waiting request
 
     @property
     def store_id(self) -> str:
@@ -131,10 +132,10 @@ class Pool:
     def __init__(self, name: str) -> None:
         self.name = name
         self.exported = True
-        self.importer: "Optional[Machine]" = None
+        self.importer: Machine | None = None
         self.importer_boot = 0
 
-    def refusal(self, machine: "Machine", force: bool) -> Optional[str]:
+    def refusal(self, machine: "Machine", force: bool) -> str | None:
         """Return why `zpool import` refuses, or None.
 
         It refuses if the label names another host and -f is not given.
@@ -143,7 +144,7 @@ class Pool:
             return None
         return "pool may be in use from other system"
 
-    def open_elsewhere(self, machine: "Machine") -> "Optional[Machine]":
+    def open_elsewhere(self, machine: "Machine") -> "Machine | None":
         """Return another machine that has this pool imported and could write to it, or None."""
         other = self.importer
         if self.exported or other is None or other is machine or other.boot != self.importer_boot:

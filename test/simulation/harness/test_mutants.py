@@ -6,11 +6,12 @@ must pass with the rule in place, which shows that the failure is due to the mis
 
 import importlib
 import re
+from collections.abc import Callable
 from dataclasses import dataclass
-from functools import lru_cache
+from functools import cache
 from pathlib import Path
 from types import ModuleType
-from typing import Any, Callable
+from typing import Any
 
 import pytest
 
@@ -346,7 +347,7 @@ def test_rule_list_of_the_core_names_every_mutated_function_and_only_existing_on
     assert [name for name in listed if not hasattr(find_module(name[0]), name[1])] == []
 
 
-@lru_cache(maxsize=None)
+@cache
 def assert_passes(scenario: Scenario) -> None:
     """Run the scenario with the unchanged core, only once even if it kills several mutants."""
     scenario()

@@ -1,8 +1,8 @@
 """A mutation: one small change to the source of the core that removes a guard."""
 
 import re
+from collections.abc import Iterator
 from dataclasses import dataclass
-from typing import Iterator
 
 _TOKEN = re.compile(
     r"""

@@ -57,28 +57,28 @@ class StoredSnapshot:
 @dataclass(eq=False)
 class StoredDataset:
     name: str
-    content: Optional[Content]
+    content: Content | None
     is_volume: bool = False
-    origin: Optional[StoredSnapshot] = None
+    origin: StoredSnapshot | None = None
     key_root: Optional["StoredDataset"] = None
     snapshots: list = field(default_factory=list)
     properties: dict = field(default_factory=dict)
     is_mounted: bool = False
-    partial: Optional[model.PartialReceive] = None
-    partial_follows: Optional[StoredSnapshot] = None  # the latest snapshot when the interrupted receive began
-    hidden_origin: Optional[str] = None  # what Solaris may show as the origin, after that has been destroyed
+    partial: model.PartialReceive | None = None
+    partial_follows: StoredSnapshot | None = None  # the latest snapshot when the interrupted receive began
+    hidden_origin: str | None = None  # what Solaris may show as the origin, after that has been destroyed
     guid: int = field(default_factory=count(1).__next__)
 
 
 class Stream(NamedTuple):
     guid: int
-    base_guid: Optional[int]
+    base_guid: int | None
     content: Content
     created: int
     is_volume: bool
     is_raw: bool
     properties: dict  # on Solaris, `send -w crypto` implies -p
-    key: Optional[str]  # the content of the key file that they name
+    key: str | None  # the content of the key file that they name
 
 
 def require(condition, failure, name):

@@ -6,7 +6,7 @@ invariants compare the pools with what users have done; they take nothing from a
 
 import random
 from dataclasses import dataclass, field, replace
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 from simulation.replication.memory_pool import LOCAL_DEFAULTS, PLATFORMS, MemoryPool, split_step
 from sundog.replication.execution import plan_around_clones
@@ -56,7 +56,7 @@ class TakenRound(NamedTuple):
 class Host:
     name: str
     pool: MemoryPool
-    job: Optional[object] = None
+    job: object | None = None
     #: What a takeover may serve: the last acknowledged round and those offered since.
     allowed: list = field(default_factory=lambda: [TakenRound({}, frozenset())])
     completed: set = field(default_factory=set)

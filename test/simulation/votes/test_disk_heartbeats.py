@@ -5,7 +5,7 @@ its peers.
 import asyncio
 from dataclasses import replace
 from types import SimpleNamespace
-from typing import Any, Optional
+from typing import Any
 
 from simulation.world import World
 from sundog.core.messages.requests import LeaderRequest
@@ -52,7 +52,7 @@ class DiskHeartbeatWorld:
         said = machine.node.links.silent_links(machine.clock.read())
         return {way: for_s for way, for_s in said.items() if "disk:" in way}
 
-    def rows(self, node: str, link: str = "disk:disk1") -> dict[str, tuple[str, Optional[int]]]:
+    def rows(self, node: str, link: str = "disk:disk1") -> dict[str, tuple[str, int | None]]:
         """Return the rows of `sundog link list` on this node: "TO FROM" -> state, and whole seconds of silence."""
         machine = self.world.machines[node]
         known = machine.node

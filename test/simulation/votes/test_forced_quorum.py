@@ -1,7 +1,7 @@
 """Forced quorum: the survivors continue alone, and returning nodes join them without disturbing any group."""
 
+from collections.abc import Callable
 from dataclasses import replace
-from typing import Callable
 
 import pytest
 

@@ -1,6 +1,6 @@
 """Nodes that are replaced by a reinstalled host, and removals that their coordinator abandons."""
 
-from typing import Callable
+from collections.abc import Callable
 
 import pytest
 

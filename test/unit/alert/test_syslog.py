@@ -7,8 +7,9 @@ import sys
 import syslog
 import threading
 import time
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Any, Iterator
+from typing import Any
 
 import pytest
 
@@ -20,7 +21,7 @@ class Syslogd:
     """A fake syslogd that accepts lines unless it hangs."""
 
     def __init__(self) -> None:
-        self.lines: "queue.Queue[tuple[int, str]]" = queue.Queue()
+        self.lines: queue.Queue[tuple[int, str]] = queue.Queue()
         self.asked = threading.Event()
         self.works = threading.Event()
         self.works.set()

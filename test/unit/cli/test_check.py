@@ -5,9 +5,10 @@ import os
 import subprocess
 import sys
 import threading
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 from types import SimpleNamespace
-from typing import Iterator, Mapping, NamedTuple, Optional
+from typing import NamedTuple
 
 import pytest
 
@@ -28,7 +29,7 @@ from unit.coordinator import Coordinator
 
 class Ip(NamedTuple):
     address: Cidr
-    zone: Optional[TargetZoneName] = None
+    zone: TargetZoneName | None = None
 
 
 class Zone(NamedTuple):

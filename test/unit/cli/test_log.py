@@ -1,7 +1,7 @@
 """`sundog log`: filters, journal files, and operators' notes."""
 
 import json
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 
 import pytest
 
@@ -10,7 +10,7 @@ from sundog.config.fields import BadValue
 from sundog.incident import journal_entries
 from unit.cli.test_commands import coordinator, sundog  # noqa: F401 (fixtures)
 
-NOW = datetime(2026, 12, 21, 14, 0, tzinfo=timezone.utc)
+NOW = datetime(2026, 12, 21, 14, 0, tzinfo=UTC)
 
 
 def entry(time, code="NOTE", severity="notice", group="", node="n1", text="x"):

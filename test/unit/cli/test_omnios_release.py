@@ -2,7 +2,6 @@
 
 import json
 from pathlib import Path
-from typing import Optional
 
 import pytest
 
@@ -27,7 +26,7 @@ def format_file(release: str) -> bytes:
     )
 
 
-def judge(content: Optional[bytes], kernel: str = OMNIOS) -> requirements.RequirementResult:
+def judge(content: bytes | None, kernel: str = OMNIOS) -> requirements.RequirementResult:
     if content is not None:
         Path(_omnios_release.RELEASE_FILE).write_bytes(content)
     return requirements.check_requirement(Host(Script({"uname -v": (0, f"{kernel}\n", "")})), ROW)
@@ -81,7 +80,7 @@ def test_development_release_is_judged_although_its_kernel_names_no_release() ->
 @pytest.mark.parametrize(
     "content", [None, b"", b"\xff\0", b"VERSION_ID=12\n", b"#VERSION_ID=r151058\n", format_file("r151058-rc1")]
 )
-def test_missing_or_odd_file_is_a_warning_that_names_it(content: Optional[bytes]) -> None:
+def test_missing_or_odd_file_is_a_warning_that_names_it(content: bytes | None) -> None:
     result = judge(content)
     assert (result.state, result.is_blocking) == (requirements.UNKNOWN, False)
     assert _omnios_release.RELEASE_FILE in str(result)
@@ -89,7 +88,7 @@ def test_missing_or_odd_file_is_a_warning_that_names_it(content: Optional[bytes]
 
 @pytest.mark.parametrize("kernel", ["illumos-1f2e3d4c5b", "11.4.42.111.0"])
 @pytest.mark.parametrize("content", [None, b"ID=solaris\nVERSION_ID=11.4\n"])
-def test_openindiana_and_solaris_are_not_judged(kernel: str, content: Optional[bytes]) -> None:
+def test_openindiana_and_solaris_are_not_judged(kernel: str, content: bytes | None) -> None:
     assert judge(content, kernel).state == requirements.AS_ASSUMED
 
 

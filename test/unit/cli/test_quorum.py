@@ -2,8 +2,8 @@
 
 import base64
 import threading
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Iterator
 
 import pytest
 

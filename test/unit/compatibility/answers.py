@@ -8,9 +8,10 @@ import asyncio
 import io
 import json
 import re
+from collections.abc import Callable, Iterator
 from contextlib import redirect_stderr, redirect_stdout
 from pathlib import Path
-from typing import Any, Callable, Iterator
+from typing import Any
 
 from sundog.cli.main import run
 from sundog.resource import parameters

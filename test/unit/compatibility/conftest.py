@@ -1,6 +1,6 @@
 """The libraries of the releases, which are extracted once for all tests."""
 
-from functools import lru_cache
+from functools import cache
 
 import pytest
 
@@ -12,7 +12,7 @@ from unit.compatibility.releases import COMMITS
 def library_of(tmp_path_factory):
     """A function that returns the directory lib of the release with a given format."""
 
-    @lru_cache(maxsize=None)
+    @cache
     def extract(release):
         return extract_release(tmp_path_factory.mktemp("released"), COMMITS[release], "lib") / "lib"
 

@@ -1,7 +1,8 @@
 """The public names that a Sundog source tree declares, one line for each."""
 
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Any, Iterator
+from typing import Any
 from xml.etree import ElementTree
 
 import click

@@ -10,7 +10,7 @@ import difflib
 import importlib
 import json
 import sys
-from functools import lru_cache
+from functools import cache
 
 from yaml.error import Mark
 from yaml.nodes import MappingNode, ScalarNode, SequenceNode
@@ -19,7 +19,7 @@ from yaml.resolver import Resolver
 _MARK = Mark("", 0, 0, 0, None, 0)
 
 
-@lru_cache(maxsize=None)
+@cache
 def _find_tag(text):
     return Resolver().resolve(ScalarNode, text, (True, False))
 

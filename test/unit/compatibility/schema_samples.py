@@ -1,7 +1,7 @@
 """Derives small documents from the schema, which together use every key, type and form of a value."""
 
 import re
-from functools import lru_cache
+from functools import cache
 
 from sundog.config import schema_shapes as shapes
 from unit.compatibility.released_parser import to_node
@@ -25,7 +25,7 @@ def read(shape, value):
     return report
 
 
-@lru_cache(maxsize=None)
+@cache
 def list_scalars(shape):
     """Return valid values of a shape that reads a scalar, the oldest first."""
     if isinstance(shape, shapes.Integer):

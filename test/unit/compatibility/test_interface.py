@@ -20,8 +20,8 @@ Not covered:
 * The options of `sunlab`. test_python_names.py has the Python interface.
 """
 
+from collections.abc import Iterable
 from pathlib import Path
-from typing import Iterable
 
 import pytest
 

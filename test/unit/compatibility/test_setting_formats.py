@@ -2,7 +2,7 @@
 
 import re
 from dataclasses import replace
-from functools import lru_cache
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -92,12 +92,12 @@ def list_file_cases(clusters):
     return [(name, cluster, [cluster.source, cluster.files]) for name, cluster in clusters.items() if cluster]
 
 
-@lru_cache(maxsize=None)
+@cache
 def all_documents():
     return list_document_cases(schema.cluster_shape(parameters()))
 
 
-@lru_cache(maxsize=None)
+@cache
 def all_valid_files():
     """The examples, and up to three documents for each key, if they are valid as a whole."""
     clusters = {path.parent.name: load.load(str(path), parameters()) for path in TOP.glob("examples/*/cluster.yaml")}

@@ -1,6 +1,7 @@
 """Configurations are compared by meaning, not by notation."""
 
-from typing import Mapping, NamedTuple
+from collections.abc import Mapping
+from typing import NamedTuple
 
 import pytest
 

@@ -1,7 +1,8 @@
 """Adding or removing a quorum device or a node leaves the rest of the configuration's text unchanged."""
 
 import re
-from typing import Mapping, NamedTuple
+from collections.abc import Mapping
+from typing import NamedTuple
 
 import pytest
 

@@ -1,7 +1,5 @@
 """Validation of fence agents: which ones prove a power-off, their timeouts, and their secrets."""
 
-from typing import Optional
-
 import pytest
 
 from sundog.config.load import ValidationResult, validate
@@ -28,7 +26,7 @@ def messages(keys: str, severity: str, in_force: bool = False) -> list[str]:
     ]
 
 
-def level(keys: str) -> Optional[FenceLevel]:
+def level(keys: str) -> FenceLevel | None:
     cluster = read(keys).cluster
     return cluster.fence["n1"][0] if cluster else None
 

@@ -1,8 +1,9 @@
 """Loading cluster.yaml yields a `Cluster`, or reports every error with its position."""
 
 import copy
+from collections.abc import Mapping
 from pathlib import Path
-from typing import Mapping, NamedTuple, Optional
+from typing import NamedTuple
 
 import pytest
 import yaml
@@ -24,8 +25,8 @@ class Pool(NamedTuple):
 class Ip(NamedTuple):
     address: Cidr
     tries: int = 3
-    interface: Optional[Name] = None
-    zone: Optional[TargetZoneName] = None
+    interface: Name | None = None
+    zone: TargetZoneName | None = None
 
 
 class Zone(NamedTuple):
@@ -65,7 +66,7 @@ groups:
 GROUPS = GOOD[GOOD.index("groups:") :]
 
 
-def messages(text: str, files: Optional[dict[str, str]] = None) -> list[str]:
+def messages(text: str, files: dict[str, str] | None = None) -> list[str]:
     """Return the problems of `text`, each with its line and column."""
 
     def fetch(name: str) -> str:
@@ -374,7 +375,7 @@ def test_referenced_files_are_read_from_the_same_directory(tmp_path: Path) -> No
         pytest.param(b"#" * ((4 << 20) + 1), "is larger than 4 MiB", id="too large"),
     ],
 )
-def test_a_file_that_cannot_be_read_is_a_problem_with_a_remedy(tmp_path: Path, raw: Optional[bytes], what: str) -> None:
+def test_a_file_that_cannot_be_read_is_a_problem_with_a_remedy(tmp_path: Path, raw: bytes | None, what: str) -> None:
     if raw is not None:
         (tmp_path / "c.yaml").write_bytes(raw)
     with pytest.raises(ConfigError) as caught:

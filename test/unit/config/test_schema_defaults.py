@@ -41,7 +41,7 @@ TEMPLATES = (
     ("alert", ALERTS, "alerts: {x: %s}"),
 )
 CONFIGS = {
-    "single": "cluster: shop\nmode: single\ngroups: {g: {resources: {%s}}}" % POOL,
+    "single": f"cluster: shop\nmode: single\ngroups: {{g: {{resources: {{{POOL}}}}}}}",
     **{name: BASE + text for name, text in SECTIONS.items()},
     **{
         f"{category}-{name}": BASE + template % family.module(name).EXAMPLE

@@ -2,7 +2,7 @@
 
 import json
 import ssl
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 
 import pytest
 from cryptography import x509
@@ -18,7 +18,7 @@ TLS = "tls: {certificate_file: FOLDER/certificate.pem, key_file: FOLDER/key.pem}
 def append_certificate(folder, from_day, to_day, name="certificate.pem", is_authority=False):
     """Append a certificate that is valid between these days from now. The first of certificate.pem gets key.pem."""
     key = ec.generate_private_key(ec.SECP256R1())
-    now = datetime.now(timezone.utc)
+    now = datetime.now(UTC)
     subject = x509.Name.from_rfc4514_string(f"CN=host{x509.random_serial_number()}")
     builder = x509.CertificateBuilder(
         subject,

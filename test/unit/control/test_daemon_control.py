@@ -4,9 +4,10 @@ import asyncio
 import json
 import socket
 import stat
+from collections.abc import Callable
 from contextlib import suppress
 from types import SimpleNamespace
-from typing import Any, Callable
+from typing import Any
 
 from sundog.core.messages import request_codec
 from sundog.daemon._clients.log_follower_buffer import MAX_BUFFERED, LogBacklog

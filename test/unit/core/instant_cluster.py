@@ -1,7 +1,5 @@
 """A cluster of three nodes whose frames arrive instantly, for tests of the core's state machine."""
 
-from typing import TypeVar
-
 from sundog.config.model import Cluster, Group, NodeSpec, Resource, Timing
 from sundog.core.messages import effects, events
 from sundog.core.messages.effects import Effect, VoteState
@@ -18,10 +16,9 @@ CLUSTER = Cluster(
     Timing(2.0),
     source="x",
 )
-Kind = TypeVar("Kind", bound=Effect)
 
 
-def effects_of(kind: type[Kind], done: list[Effect]) -> list[Kind]:
+def effects_of[Kind: Effect](kind: type[Kind], done: list[Effect]) -> list[Kind]:
     return [one for one in done if isinstance(one, kind)]
 
 

@@ -2,8 +2,9 @@
 support them.
 """
 
+from collections.abc import Mapping
 from dataclasses import fields, is_dataclass, replace
-from typing import Any, Mapping
+from typing import Any
 
 import pytest
 

@@ -1,7 +1,7 @@
 """A pool is identified by its GUID from its first start on, on every node, until an operator accepts another."""
 
+from collections.abc import Mapping
 from dataclasses import replace
-from typing import Mapping
 
 from sundog.config.fields import PoolName, ZoneName
 from sundog.config.model import Group, Resource

@@ -2,7 +2,6 @@
 
 from dataclasses import replace
 from random import Random
-from typing import Optional
 
 from hypothesis import given, settings
 from hypothesis import strategies as st
@@ -47,7 +46,7 @@ class Voters:
         self.chosen: dict[int, Ledger] = {0: Ledger()}
         self.proposed: list[Ledger] = []
         self.forgotten = 1
-        self.chance: Optional[Random] = None  # the source of random changes of voters, if there are any
+        self.chance: Random | None = None  # the source of random changes of voters, if there are any
         self.proposals = 0
 
     def started(self, name: str, incarnation: int) -> Voting:

@@ -1,7 +1,7 @@
 """Forecasts and configuration changes respect where a replicated group's data is."""
 
 from dataclasses import replace
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 
 import pytest
 
@@ -151,7 +151,7 @@ def test_records_and_reports_survive_the_wire():
 
 def test_a_time_is_formatted_as_datetime_does():
     for seconds in (0, 951782400, 951868799, 4107542400, *range(1_700_000_000, 2_000_000_000, 7_654_321)):
-        assert format_utc(seconds) == f"{datetime.fromtimestamp(seconds, timezone.utc):%Y-%m-%d %H:%M:%S} UTC"
+        assert format_utc(seconds) == f"{datetime.fromtimestamp(seconds, UTC):%Y-%m-%d %H:%M:%S} UTC"
 
 
 def test_a_forecast_starts_a_renamed_group_where_its_data_is():

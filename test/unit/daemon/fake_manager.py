@@ -1,7 +1,5 @@
 """The base of the tests' service managers, which name their units as SMF does, and states given by their labels."""
 
-from typing import Optional
-
 from sundog import fmris
 from sundog.platforms.service_manager import ServiceManager
 from sundog.units import Unit, UnitState, UnitStatus
@@ -18,7 +16,7 @@ class FakeManager(ServiceManager):
     def name_of(self, unit: Unit) -> str:
         return fmris.fmri_of(unit)
 
-    def unit_of(self, name: str) -> Optional[Unit]:
+    def unit_of(self, name: str) -> Unit | None:
         if name.startswith(fmris.GROUP_PREFIX):
             return Unit(name.removeprefix(fmris.GROUP_PREFIX))
         type_name, group, resource = fmris.split_fmri(name)

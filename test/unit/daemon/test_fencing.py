@@ -2,8 +2,9 @@
 
 import asyncio
 import errno
+from collections.abc import Callable, Coroutine
 from pathlib import Path
-from typing import Any, Callable, Coroutine
+from typing import Any
 
 import pytest
 

@@ -3,7 +3,7 @@
 import asyncio
 import os
 from types import SimpleNamespace
-from typing import Any, Optional
+from typing import Any
 
 import pytest
 
@@ -31,8 +31,8 @@ class FakeComponents:
     def __init__(self, active: tuple[str, ...]) -> None:
         self._active = active
         self.shutting_down = SimpleNamespace(is_set=lambda: False)
-        self.leases: list[Optional[float]] = []
-        self.stops: list[Optional[float]] = []
+        self.leases: list[float | None] = []
+        self.stops: list[float | None] = []
         self.set, self.set_shutdown_deadline = self.leases.append, self.stops.append
 
     def active(self) -> tuple[str, ...]:

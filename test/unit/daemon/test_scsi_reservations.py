@@ -2,7 +2,8 @@
 
 import asyncio
 import contextlib
-from typing import Any, AsyncIterator, Callable, Coroutine, Optional
+from collections.abc import AsyncIterator, Callable, Coroutine
+from typing import Any
 
 import pytest
 
@@ -33,7 +34,7 @@ class World:
         self.members = ["n1", "n2"]
         self.running: set[str] = set()
         # The end of the lease. With None it is always in the future, as if just renewed.
-        self.last_lease: Optional[float] = None
+        self.last_lease: float | None = None
         self.condemned = self.changes = self.rights = 0
         self.told: list[str] = []
 
@@ -53,7 +54,7 @@ class World:
             self.array.run_on("n1"),
         )
 
-    def _lease(self) -> Optional[float]:
+    def _lease(self) -> float | None:
         self.rights += 1
         if self.last_lease is not None:
             return self.last_lease

@@ -175,7 +175,7 @@ class Programs:
         self.asker = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
         self.asker.bind(str(folder / "asker"))
         self.asker.settimeout(20)
-        self.started: "list[subprocess.Popen[str]]" = []
+        self.started: list[subprocess.Popen[str]] = []
 
     def start(self, *arguments: str) -> "subprocess.Popen[str]":
         self.started.append(

@@ -1,8 +1,9 @@
 """Fake fence devices, and a record of the calls, journal entries and results of a Fencer that uses them."""
 
 import asyncio
+from collections.abc import Coroutine
 from functools import cached_property
-from typing import Any, Coroutine
+from typing import Any
 
 from sundog.config.model import Cluster, FenceLevel
 from sundog.core.messages.events import FenceDone

@@ -3,7 +3,8 @@
 It follows SPC-4, 5.13, with one path for each host. `test/data/sg_persist` has output of the real command.
 """
 
-from typing import Any, Optional, Sequence
+from collections.abc import Sequence
+from typing import Any
 
 from sundog.system.run import CommandResult
 
@@ -29,7 +30,7 @@ class FakeDiskArray:
         self.asked: list[Sequence[str]] = []
 
     def run_on(self, host: str) -> Any:
-        def run(argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> CommandResult:
+        def run(argv: Sequence[str], *, timeout_s: float, input: str | None = None) -> CommandResult:
             self.asked.append(argv)
             rc, out, err = self._answer(host, list(argv[1:]))
             return CommandResult(tuple(argv), rc, out, err, False, 0.01)

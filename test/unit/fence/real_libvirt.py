@@ -7,8 +7,8 @@ import struct
 import subprocess
 import time
 import uuid
+from collections.abc import Callable
 from pathlib import Path
-from typing import Callable
 
 MANUAL = Path(__file__).parents[3] / "docs/reference/fence-libvirt.md"
 GUEST = "4214a3c8-7b1e-4f52-9d06-5c2e8f1a7b30"

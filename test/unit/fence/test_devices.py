@@ -1,7 +1,8 @@
 """Fence devices interpret the output of the real tools."""
 
+from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import Any, Callable, Optional, Sequence
+from typing import Any
 
 import pytest
 
@@ -36,9 +37,9 @@ class FakeTool:
         self.answer = (rc, out, err)
         self.timed_out = timed_out
         self.asked: list[Sequence[str]] = []
-        self.inputs: list[Optional[str]] = []
+        self.inputs: list[str | None] = []
 
-    def __call__(self, argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> CommandResult:
+    def __call__(self, argv: Sequence[str], *, timeout_s: float, input: str | None = None) -> CommandResult:
         self.asked.append(argv)
         self.inputs.append(input)
         return CommandResult(tuple(argv), *self.answer, self.timed_out, timeout_s)

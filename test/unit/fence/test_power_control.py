@@ -1,7 +1,8 @@
 """A power change counts only once the device reports the new state."""
 
+from collections.abc import Sequence
 from pathlib import Path
-from typing import Any, Optional, Sequence
+from typing import Any
 
 import pytest
 
@@ -69,7 +70,7 @@ class Machine(FakeTool):
         self.state = state
         self.wakes = wakes
 
-    def __call__(self, argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> CommandResult:
+    def __call__(self, argv: Sequence[str], *, timeout_s: float, input: str | None = None) -> CommandResult:
         super().__call__(argv, timeout_s=timeout_s, input=input)
         action = (input or "").splitlines()[0].partition("=")[2]
         on = self.state == "running"

@@ -2,7 +2,7 @@
 
 import asyncio
 from dataclasses import replace
-from typing import Any, Optional
+from typing import Any
 
 import pytest
 
@@ -41,7 +41,7 @@ def read(world: FenceEnvironment, is_distrusted: bool = False) -> Any:
     ],
 )
 def test_only_a_certain_state_is_reported(
-    state: str, resumes: bool, is_distrusted: bool, is_on: Optional[bool], monkeypatch: pytest.MonkeyPatch
+    state: str, resumes: bool, is_distrusted: bool, is_on: bool | None, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(FakeBmc, "resumes", resumes)
     world = FenceEnvironment(n1=(level("10.9.0.1"),))
@@ -69,7 +69,7 @@ def test_a_reading_that_the_device_contradicts_is_no_state(state: str, monkeypat
     assert read(world).is_on is None
 
 
-async def read_through(fencer: Fencer, world: FenceEnvironment) -> Optional[bool]:
+async def read_through(fencer: Fencer, world: FenceEnvironment) -> bool | None:
     fencer.read_power(ReadPower(7, "n1", world.cluster.fence["n1"][0]))
     result: Any = await world.done.get()
     return result.is_on

@@ -8,8 +8,9 @@ import ssl
 import subprocess
 import threading
 import warnings
+from collections.abc import Callable, Iterator
 from pathlib import Path
-from typing import Any, Callable, Iterator, Optional
+from typing import Any
 
 import pytest
 
@@ -40,7 +41,7 @@ class Service(http.server.ThreadingHTTPServer):
         self.basic = True
         self.sessions: dict[str, str] = {}
         self.refuses: Any = None
-        self.resets: Optional[list[str]] = RESETS
+        self.resets: list[str] | None = RESETS
         self.by_info = False
         self.chassis: dict[str, dict[str, Any]] = {}  # by path
         self.failed_logins = 0
@@ -303,7 +304,7 @@ def test_refusal_includes_the_message_of_the_bmc(device: Any, service: Service) 
     [(RESETS, []), ([*RESETS, "Suspend", "Resume"], ["On", "ForceOff"]), (None, ["On", "ForceOff"])],
 )
 def test_a_machine_that_may_be_suspended_is_not_off(
-    device: Any, service: Service, by_info: bool, resets: Optional[list[str]], doings: list[str]
+    device: Any, service: Service, by_info: bool, resets: list[str] | None, doings: list[str]
 ) -> None:
     service.resets = resets
     service.by_info = by_info
@@ -316,7 +317,7 @@ def test_a_machine_that_may_be_suspended_is_not_off(
 
 @pytest.mark.parametrize(("chassis", "is_off"), [([], True), ([None], True), (["On", "Off"], True), (["On"], False)])
 def test_a_system_is_not_off_while_its_chassis_has_power(
-    device: Any, service: Service, chassis: list[Optional[str]], is_off: bool
+    device: Any, service: Service, chassis: list[str | None], is_off: bool
 ) -> None:
     service.power = "Off"
     for number, state in enumerate(chassis):
@@ -352,7 +353,7 @@ def test_a_chassis_of_several_systems_may_stay_on(device: Any, service: Service)
     [("On", "Off", OFF), ("On", None, UNKNOWN), ("On", "On", ON), ("Off", "Off", OFF), (None, None, OFF)],
 )
 def test_only_a_chassis_that_went_from_on_to_off_replaces_a_lease(
-    device: Any, service: Service, before: Optional[str], after: Optional[str], state: str
+    device: Any, service: Service, before: str | None, after: str | None, state: str
 ) -> None:
     chassis = service.chassis["/redfish/v1/Chassis/1"] = {"PowerState": before}
     board = device()

@@ -3,8 +3,9 @@
 import asyncio
 import selectors
 from collections import namedtuple
+from collections.abc import Callable, Coroutine
 from dataclasses import replace
-from typing import Any, Callable, Coroutine, Optional
+from typing import Any
 
 import pytest
 
@@ -25,7 +26,7 @@ class SkippingSelector(selectors.SelectSelector):
 
     now = 0.0
 
-    def select(self, timeout: Optional[float] = None) -> "list[tuple[selectors.SelectorKey, int]]":
+    def select(self, timeout: float | None = None) -> "list[tuple[selectors.SelectorKey, int]]":
         self.now += timeout or 0.0
         return super().select(0)
 

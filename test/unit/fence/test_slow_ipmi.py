@@ -7,8 +7,8 @@ import socket
 import subprocess
 import threading
 import time
+from collections.abc import Iterator, Sequence
 from pathlib import Path
-from typing import Iterator, Optional, Sequence
 
 import pytest
 
@@ -58,7 +58,7 @@ class Relay(threading.Thread):
         self.calls.append(run([argv[0], "-p", str(self.front.getsockname()[1]), *argv[1:]], timeout_s=timeout_s))
         return self.calls[-1]
 
-    def device(self, cipher: Optional[int] = 3, password: str = "s3cret") -> IpmiDevice:
+    def device(self, cipher: int | None = 3, password: str = "s3cret") -> IpmiDevice:
         self.password.touch(0o600)
         self.password.write_text(password + "\n")
         params = Params("127.0.0.1", "sundog", str(self.password), cipher)

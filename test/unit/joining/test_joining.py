@@ -3,9 +3,10 @@
 import stat
 import threading
 import time
+from collections.abc import Callable, Iterator
 from dataclasses import replace
 from pathlib import Path
-from typing import Any, Callable, Iterator, NamedTuple, Optional
+from typing import Any, NamedTuple
 
 import pytest
 
@@ -332,7 +333,7 @@ def test_key_of_another_cluster_is_never_overwritten(site: Site) -> None:
 def test_host_can_join_again_after_losing_the_connection_at_the_end(
     site: Site, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    broken: list[Optional[bool]] = [True]
+    broken: list[bool | None] = [True]
     apply = site.home.apply
 
     def cut(old: Any, new: Any) -> str:

@@ -3,7 +3,7 @@
 import ast
 import re
 from collections import defaultdict
-from functools import lru_cache
+from functools import cache
 from string import Formatter
 
 import pytest
@@ -26,7 +26,7 @@ NUMBER_FORMAT = re.compile(r"[+#]?\d{0,2},?([doxX]|(\.\d{1,2})?[fg%])?")
 each_language = pytest.mark.parametrize("language", sorted(LANGUAGES.keys() - {ENGLISH}))
 
 
-@lru_cache(maxsize=None)
+@cache
 def read_areas(language):
     return {path.stem: index(read_catalogue(path)) for path in ROOT.glob(f"language/{language}/*.po")}
 

@@ -1,7 +1,6 @@
 """The tcp and http monitors against scripted servers on loopback: results, timeouts and size limits."""
 
 import os
-import socket
 import time
 from pathlib import Path
 from typing import Any
@@ -143,7 +142,7 @@ def test_unresolvable_host_name_is_unknown() -> None:
 
 
 def test_unexpected_reply_on_an_open_connection_is_quoted(monkeypatch: pytest.MonkeyPatch) -> None:
-    line = Mock(recv=Mock(side_effect=[b"-NOAUTH\r\n", socket.timeout()]))
+    line = Mock(recv=Mock(side_effect=[b"-NOAUTH\r\n", TimeoutError()]))
     monkeypatch.setattr("sundog.monitor.parts.connection.ServerConnection._connect", lambda *_: line)
     found = run_check("tcp", 6379, again=True, say="PING", expect="PONG")
     assert found.condition == UNKNOWN and "it sent '-NOAUTH', without 'PONG'" in found.detail

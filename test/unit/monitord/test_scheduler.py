@@ -1,6 +1,7 @@
 """When monitord runs each check, and what it reports. The simulated checks return at once, or never."""
 
-from typing import Any, Callable, Optional
+from collections.abc import Callable
+from typing import Any
 
 import pytest
 
@@ -10,7 +11,7 @@ from sundog.monitord.health_state import BAD, DOUBTED, GOOD, PROBE, SECONDARY, U
 from sundog.monitord.scheduler import CheckScheduler
 from sundog.unavailability import Unavailability
 
-Answer = Callable[[CheckOrder], Optional[ProbeResult]]
+Answer = Callable[[CheckOrder], ProbeResult | None]
 WELL = ProbeResult(GOOD, "fine")
 
 

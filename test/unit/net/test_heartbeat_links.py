@@ -8,9 +8,10 @@ import asyncio
 import random
 import socket
 from collections import Counter
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import replace
-from typing import Any, Callable, Iterator, NamedTuple
+from typing import Any, NamedTuple
 
 import pytest
 
@@ -57,7 +58,7 @@ class LinkEndpoint:
     """A node's links, with the events and journal entries that they produce."""
 
     def __init__(self, cluster: Cluster, name: str, boot: tuple[str, int] = ("boot", 1), key: bytes = KEY) -> None:
-        self.heard: "asyncio.Queue[FrameReceived]" = asyncio.Queue()
+        self.heard: asyncio.Queue[FrameReceived] = asyncio.Queue()
         self.told: list[str] = []
         self.texts: list[str] = []
         self.lan = HeartbeatLinks(asyncio.get_running_loop(), cluster, name, boot, key, self.hears, self.tells)
@@ -167,7 +168,7 @@ def test_body_is_reassembled_from_fragments_on_different_links(cluster, monkeypa
         parts[to] += 1
         return parts[to] % 2 == to.endswith("127.0.1.2")
 
-    parts: "Counter[str]" = Counter()
+    parts: Counter[str] = Counter()
     drop_datagrams(monkeypatch, every_other)
     asyncio.run(scene())
 

@@ -1,7 +1,6 @@
 """Counts the datagrams of a large cluster. The cores and links of all nodes run in this process on a virtual clock."""
 
 import asyncio
-from typing import Optional
 
 import pytest
 
@@ -107,7 +106,7 @@ def start_cluster(count: int, link_format: int = formats.NEWEST) -> Wire:
     return wire
 
 
-def count_datagrams(count: int, seconds: float, link_format: int, dead: Optional[str] = None) -> int:
+def count_datagrams(count: int, seconds: float, link_format: int, dead: str | None = None) -> int:
     """Return how many datagrams all nodes send in this time, which begins with the death of the node `dead`."""
     wire = start_cluster(count, link_format)
     before = sum(wire.frames.values())

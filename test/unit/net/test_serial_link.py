@@ -98,10 +98,10 @@ class LineEndpoint:
     """One end of a serial link, on the slave side of a pseudo-terminal."""
 
     def __init__(self, path: str) -> None:
-        self.came: "asyncio.Queue[bytes]" = asyncio.Queue()
-        self.told: "asyncio.Queue[str]" = asyncio.Queue()
+        self.came: asyncio.Queue[bytes] = asyncio.Queue()
+        self.told: asyncio.Queue[str] = asyncio.Queue()
         self.texts: list[str] = []
-        self.unsent: "Counter[str]" = Counter()
+        self.unsent: Counter[str] = Counter()
         self.line = SerialLine(
             asyncio.get_running_loop(), "com1", path, 115200, self.came.put_nowait, lambda: None, self.tell, self.unsent
         )
@@ -284,7 +284,7 @@ def test_two_nodes_hear_each_other_over_a_serial_line_alone(body: Body) -> None:
             {},
             Timing(1.0),
         )
-        heard: "asyncio.Queue[object]" = asyncio.Queue()
+        heard: asyncio.Queue[object] = asyncio.Queue()
         lans = [
             HeartbeatLinks(loop, cluster, node, ("boot", 1), b"k" * 32, heard.put_nowait, lambda *_: None)
             for node in ends

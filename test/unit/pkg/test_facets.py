@@ -4,9 +4,10 @@ import ast
 import os
 import subprocess
 import sys
-from functools import lru_cache
+from collections.abc import Iterator
+from functools import cache
 from pathlib import Path
-from typing import Any, Iterator
+from typing import Any
 
 import pytest
 
@@ -66,7 +67,7 @@ def list_imports(node: ast.AST, is_late: bool = False) -> Iterator[tuple[str, bo
             yield from list_imports(child, is_late or isinstance(child, (ast.FunctionDef, ast.AsyncFunctionDef)))
 
 
-@lru_cache(maxsize=None)
+@cache
 def find_providers(name: str) -> frozenset[str]:
     """Return the facets that deliver an imported name, which may be a member of a module or of a package."""
     while name.startswith("sundog."):
@@ -79,7 +80,7 @@ def find_providers(name: str) -> frozenset[str]:
     return frozenset(_facets.find_facets(name))
 
 
-@lru_cache(maxsize=None)
+@cache
 def list_crossings() -> list[tuple[str, frozenset[str], str, bool]]:
     """Return each import whose target may be missing: the importer, its facets, the target, and whether it is late."""
     crossings = []

@@ -3,10 +3,10 @@
 import ssl
 import subprocess
 import time
+from collections.abc import Iterator
 from contextlib import ExitStack
 from dataclasses import replace
 from pathlib import Path
-from typing import Iterator
 
 import pytest
 

@@ -7,8 +7,8 @@ import ssl
 import subprocess
 import threading
 import time
+from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import Callable, Optional, Sequence
 
 from unit.ports import free_port
 
@@ -41,7 +41,7 @@ class Servers:
         folder: Path,
         count: int,
         address: str = "127.0.0.1",
-        ports: Optional[list[int]] = None,
+        ports: list[int] | None = None,
         popen: Popen = start_locally,
     ) -> None:
         self.folder = folder
@@ -49,7 +49,7 @@ class Servers:
         self.popen = popen
         self.ports = ports or [free_port() for _ in range(3 * count)]
         self.names = tuple(f"{address}:{self.ports[3 * number]}" for number in range(count))
-        self.processes: dict[int, "subprocess.Popen[bytes]"] = {}
+        self.processes: dict[int, subprocess.Popen[bytes]] = {}
         members = (
             [
                 f"server.{number + 1}={address}:{self.ports[3 * number + 1]}:{self.ports[3 * number + 2]}"
@@ -118,7 +118,7 @@ class Servers:
 class Relay:
     """A proxy to a server that can go silent, even on open connections. With `tls` it acts as a secureClientPort."""
 
-    def __init__(self, to: str, tls: Optional[ssl.SSLContext] = None) -> None:
+    def __init__(self, to: str, tls: ssl.SSLContext | None = None) -> None:
         host, _, port = to.rpartition(":")
         self.to = (host, int(port))
         self.tls = tls

@@ -1,8 +1,9 @@
 """A custom type with beginner's mistakes: each is reported, and harms no other group."""
 
 import sys
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Any, Iterator
+from typing import Any
 
 import pytest
 

@@ -2,8 +2,9 @@
 
 import signal
 import subprocess
+from collections.abc import Iterator, Sequence
 from pathlib import Path
-from typing import Any, Iterator, Optional, Sequence
+from typing import Any
 
 import pytest
 
@@ -95,7 +96,7 @@ class FakeIpadm:
     """Tracks ipmgmtd's objects and the kernel's addresses. The first create-addr is killed between the two steps."""
 
     def __init__(self) -> None:
-        self.objects: dict[str, Optional[str]] = {"net0/v4": "10.0.0.1/24"}
+        self.objects: dict[str, str | None] = {"net0/v4": "10.0.0.1/24"}
         self.dies = True
 
     def __call__(self, argv: Sequence[str], **_: Any) -> CommandResult:

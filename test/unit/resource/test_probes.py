@@ -4,7 +4,7 @@ import ctypes
 import socket
 import struct
 from pathlib import Path
-from typing import Any, Optional
+from typing import Any
 
 import pytest
 
@@ -205,7 +205,7 @@ class FakeNetwork:
     def send(self, to: bytes, message: bytes) -> None:
         self.sent.append((to, message))
 
-    def receive(self, within_s: float) -> Optional[tuple[bytes, bytes]]:
+    def receive(self, within_s: float) -> tuple[bytes, bytes] | None:
         return self.answers.pop(0) if self.answers else None
 
     def close(self) -> None:

@@ -24,7 +24,7 @@ OLDER = "shop/web1/ROOT/zbe-0\toff\tbe1\t{last}\n"
 
 
 def script(places: str, listed: str, last: str = "-") -> Script:
-    answers: dict[str, "Answer | list[Answer]"] = {
+    answers: dict[str, Answer | list[Answer]] = {
         "zfs list -H -o name,mountpoint": (0, places, ""),
         "zfs list -H -r": (0, listed.format(last=last), ""),
         "zfs set": (0, "", ""),

@@ -50,7 +50,7 @@ class Commands:
     def __init__(self, failing: str = "", taken_meanwhile: str = "") -> None:
         self.failing = failing
         self.taken_meanwhile = taken_meanwhile
-        self.lines: "list[str]" = []
+        self.lines: list[str] = []
         self.snapshots = {f"{ROOT}@daily": 1}  # with the time of each, which is also its transaction group
 
     def __call__(self, argv, *, timeout_s, input=None):

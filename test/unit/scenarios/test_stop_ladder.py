@@ -1,7 +1,7 @@
 """A reset is the last step of a stop: processes are killed, zones halted and holders ended before it."""
 
 import asyncio
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 import pytest
 
@@ -36,7 +36,7 @@ SOURCE = build_nodes(2, DISK) + GROUPS.replace("    resources:", "    nodes: [n1
 
 class ZoneWithoutFile(NamedTuple):
     zone: ZoneName
-    config: Optional[Name] = None
+    config: Name | None = None
 
 
 @pytest.fixture

@@ -35,7 +35,7 @@ class FakeKernel:
         self.server = disk_driver.DiskDriver.__new__(disk_driver.DiskDriver)
         self.server.disks = {"c0t1d0s0": self.disk}
         self.server.waiting = []
-        self.said: "list[tuple[int, bytes, int]]" = []
+        self.said: list[tuple[int, bytes, int]] = []
 
     def answer(self, request: fuse_protocol.FuseRequest, body: bytes = b"", error: int = 0) -> None:
         self.said.append((request.unique, body, error))
@@ -86,7 +86,7 @@ def test_command_that_cannot_be_run_gets_a_reply(asked: FakeKernel) -> None:
 
 
 def test_reply_to_the_kernel_stays_within_its_offer() -> None:
-    sent: "list[bytes]" = []
+    sent: list[bytes] = []
 
     class Kernel(fuse_protocol.FuseMount):
         def answer(self, request: fuse_protocol.FuseRequest, body: bytes = b"", error: int = 0) -> None:

@@ -1,7 +1,5 @@
 """The -z option of the SMF commands selects a zone's svc.startd, and rejects invalid zone names."""
 
-from typing import Optional
-
 import pytest
 
 from sunlab.smf.client import DOOR, find_door, find_zone_option
@@ -19,7 +17,7 @@ from sunlab.smf.client import DOOR, find_door, find_zone_option
         (["-z", ""], ""),
     ],
 )
-def test_z_is_an_option_with_a_value_before_the_operands(words: list[str], zone: Optional[str]) -> None:
+def test_z_is_an_option_with_a_value_before_the_operands(words: list[str], zone: str | None) -> None:
     assert find_zone_option("svcs", words) == zone
 
 

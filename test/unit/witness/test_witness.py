@@ -8,9 +8,10 @@ import struct
 import subprocess
 import sys
 import time
+from collections.abc import Iterator
 from contextlib import ExitStack, suppress
 from pathlib import Path
-from typing import Any, Iterator, Optional
+from typing import Any
 
 import pytest
 from hypothesis import HealthCheck, given, settings
@@ -80,7 +81,7 @@ class RecordingSocket:
 
     def __init__(self, sock: socket.socket) -> None:
         self.sock = sock
-        self.patience_s: list[Optional[float]] = []
+        self.patience_s: list[float | None] = []
 
     def sendall(self, raw: bytes) -> None:
         self.patience_s.append(self.sock.gettimeout())

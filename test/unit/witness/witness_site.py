@@ -5,7 +5,6 @@ import base64
 import os
 import threading
 from pathlib import Path
-from typing import Optional
 
 from sundog.config.witness_config import WitnessConfig
 from sundog.quorum.witness_client import WitnessClient
@@ -23,7 +22,7 @@ class Site:
         self.port = free_port()
         self.key_files: dict[str, str] = {}
         self.serve("shop")
-        self._thread: Optional[threading.Thread] = None
+        self._thread: threading.Thread | None = None
         self._nodes: list[WitnessClient] = []
 
     def serve(self, cluster: str, key: bytes = KEY) -> None:

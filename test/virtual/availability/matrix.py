@@ -2,7 +2,8 @@
 
 import asyncio
 import sys
-from typing import Callable, NamedTuple, Optional
+from collections.abc import Callable
+from typing import NamedTuple
 
 import pytest
 
@@ -15,8 +16,8 @@ STEADY_S = 30.0
 class Case(NamedTuple):
     trouble: Callable
     shape: str
-    seconds: Optional[int]
-    before: Optional[Callable] = None
+    seconds: int | None
+    before: Callable | None = None
     resets: int = 0  # as many as safety requires
     within_s: float = 60.0
 

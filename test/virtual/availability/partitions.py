@@ -6,7 +6,8 @@ only the cables and the power: it never asks Sundog which hosts could have been 
 
 import asyncio
 import itertools
-from typing import Callable, NamedTuple
+from collections.abc import Callable
+from typing import NamedTuple
 
 from sundog.config.model import NEW_CLUSTER_TIMEOUT_S
 from virtual.cabling import Cabling

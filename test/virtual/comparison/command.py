@@ -4,9 +4,9 @@ import os
 import shlex
 import sys
 from collections import Counter
+from collections.abc import Iterable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
-from typing import Iterable, Optional
 
 from source_tree import TOP
 from virtual.comparison.drawing import draw_scenario
@@ -17,7 +17,7 @@ from virtual.comparison.verdict import Verdict, judge_scenario
 _INTERRUPTED = 130
 
 
-def compare_seeds(seeds: range, against: str, candidate_name: Optional[str], jobs: int, is_traced: bool) -> int:
+def compare_seeds(seeds: range, against: str, candidate_name: str | None, jobs: int, is_traced: bool) -> int:
     """Return the exit status. Raises LibraryNotFound."""
     release = find_library(against)
     candidate = find_library(candidate_name) if candidate_name else Library("this tree", TOP / "lib")

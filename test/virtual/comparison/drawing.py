@@ -1,7 +1,7 @@
 """Draws a scenario from a seed. No library takes part, so all libraries get the same one."""
 
+from collections.abc import Mapping, Sequence
 from random import Random
-from typing import Mapping, Sequence, TypeVar
 
 from virtual.comparison.scenario import (
     ADDRESSED,
@@ -23,8 +23,6 @@ from virtual.comparison.scenario import (
     Scenario,
     Trouble,
 )
-
-_Choice = TypeVar("_Choice")
 
 # Each of these tables gives the weight of its choices. Large clusters are rare, because they cost most processor time.
 _SIZES = {2: 48, 3: 70, 4: 42, 5: 28, 6: 6, 7: 3, 8: 3}
@@ -92,7 +90,7 @@ def draw_scenario(seed: int) -> Scenario:
     return scenario
 
 
-def _choose(random: Random, weights: Mapping[_Choice, float]) -> _Choice:
+def _choose[Choice](random: Random, weights: Mapping[Choice, float]) -> Choice:
     return random.choices(list(weights), list(weights.values()))[0]
 
 

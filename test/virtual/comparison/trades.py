@@ -5,7 +5,8 @@ no worse than the release's. An outage during a reset belongs to that reset from
 or a second copy.
 """
 
-from typing import Callable, NamedTuple, Sequence
+from collections.abc import Callable, Sequence
+from typing import NamedTuple
 
 from virtual.comparison.differences import DOWNTIME, Difference
 from virtual.comparison.isolation import is_isolated, is_outside_with_poor_disk, list_network_losses

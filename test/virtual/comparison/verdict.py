@@ -5,9 +5,9 @@ A difference is therefore played again with other timings. It is *chance* if the
 them, or if the candidate does so only once. A second copy and lost writes need no repetition by the candidate.
 """
 
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from itertools import islice
-from typing import Callable, Sequence
 
 from virtual.comparison.differences import DOWNTIME, RESETS, Difference, list_differences
 from virtual.comparison.outcome import Outcome

@@ -1,7 +1,6 @@
 """A client of each application, which knows only the machines and counts the interruptions that it sees."""
 
 from dataclasses import dataclass
-from typing import Optional
 
 from virtual.containment.layout import list_needed
 
@@ -12,7 +11,7 @@ POLL_S = 0.45
 @dataclass
 class Interruption:
     began_at: float
-    ended_at: Optional[float] = None
+    ended_at: float | None = None
 
     def __str__(self):
         end = "the end" if self.ended_at is None else f"{self.ended_at:.0f}"

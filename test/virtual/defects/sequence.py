@@ -9,8 +9,8 @@
 import asyncio
 import random
 from collections import Counter
+from collections.abc import Collection, Sequence
 from pathlib import Path
-from typing import Collection, Sequence
 
 from virtual.defects import estate
 from virtual.defects.estate import APPLICATIONS, EVERYWHERE, REPAIR, ZONES

@@ -2,8 +2,9 @@
 
 import asyncio
 from collections import Counter
+from collections.abc import AsyncIterator, Iterator, Sequence
 from contextlib import asynccontextmanager, contextmanager
-from typing import AsyncIterator, Iterator, NamedTuple, Sequence
+from typing import NamedTuple
 
 from sundog.monitord.health_state import BAD, ProbeResult
 from virtual.effects.layout import DETECTABLE, RELEASABLE, TIMEOUT_S

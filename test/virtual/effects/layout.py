@@ -1,7 +1,8 @@
 """The clusters on which the judge of effects runs. No two resources have the same name, even in different groups."""
 
+from collections.abc import Mapping, Sequence
 from random import Random
-from typing import Mapping, NamedTuple, Sequence
+from typing import NamedTuple
 
 from virtual import shapes
 

@@ -2,7 +2,7 @@
 
 import asyncio
 import itertools
-from typing import Callable, Optional
+from collections.abc import Callable
 
 from virtual.cluster import VirtualCluster
 from virtual.effects.layout import GroupLayout, format_groups
@@ -108,7 +108,7 @@ class Operator:
                     break
         return len(unproven)
 
-    async def configure(self, machine: Machine, group: str, name: Optional[str] = None) -> bool:
+    async def configure(self, machine: Machine, group: str, name: str | None = None) -> bool:
         """Apply a configuration in which the group prefers a host where it is not active. By default, rename it."""
         number = next(self._changes)
         nodes = [host.name for host in reversed(self.list_hosts(group))]

@@ -2,9 +2,9 @@
 
 import random
 from collections import Counter
+from collections.abc import Sequence
 from contextlib import ExitStack
 from pathlib import Path
-from typing import Sequence
 from unittest.mock import patch
 
 from sundog import resource

@@ -3,7 +3,7 @@
 import math
 from dataclasses import dataclass, field
 from functools import partial
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog.core.ledger.ledger import NEW_ENTRY, STARTING
 from sundog.errors import SundogError
@@ -44,8 +44,8 @@ class TrueOutage:
     failed_starts: list = field(default_factory=list)  # the node of each; SMF counts only those of its own host
     is_owner_lost: bool = False  # a node that ran or started the group was off or paused meanwhile
     #: A check failed for the second time, a start failed for good, or the owner had been off for the timeout.
-    confirmation: Optional[Sighting] = None
-    failed_check: Optional[Sighting] = None  # the first confirmation by a check, unless it was lost with its node
+    confirmation: Sighting | None = None
+    failed_check: Sighting | None = None  # the first confirmation by a check, unless it was lost with its node
 
     @property
     def seconds(self):

@@ -2,7 +2,7 @@
 
 import math
 import re
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog.alertd.messages import incident_message
 from sundog.console.metrics import ScrapeCollector
@@ -20,7 +20,7 @@ class Figure(NamedTuple):
     """The downtime of a group between two true times. Its rounding has changed it by `rounding_s` at most."""
 
     group: str
-    seconds: Optional[float]
+    seconds: float | None
     is_lower_bound: bool = False
     began_at: float = 0.0
     ended_at: float = 0.0

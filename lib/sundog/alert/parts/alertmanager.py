@@ -11,7 +11,7 @@ firing alert gets an end far in the future.
 import json
 import time
 from datetime import datetime
-from typing import Any, Optional
+from typing import Any
 from urllib.parse import urlencode, urlsplit
 
 from sundog.alert import Message
@@ -47,7 +47,7 @@ def query_url(url: str, message: Message) -> str:
     return parts._replace(query=f"{parts.query}&{filters}" if parts.query else filters).geturl()
 
 
-def firing_severities(listing: bytes) -> Optional[list[str]]:
+def firing_severities(listing: bytes) -> list[str] | None:
     """Return the severities in the answer to `query_url`, or None if it is no list of alerts."""
     try:
         alerts = json.loads(listing)
@@ -57,7 +57,7 @@ def firing_severities(listing: bytes) -> Optional[list[str]]:
     return [severity for severity in _SEVERITIES if severity in found] if isinstance(alerts, list) else None
 
 
-def build_alerts(message: Message, firing: Optional[list[str]], now: float) -> list[dict[str, Any]]:
+def build_alerts(message: Message, firing: list[str] | None, now: float) -> list[dict[str, Any]]:
     """Return the alerts to post. `firing`: as `firing_severities` returns it. `now`: on Alertmanager's clock."""
     severity = message.level if message.level in _SEVERITIES else "info"
     if message.is_ping:

@@ -1,7 +1,7 @@
 """Runs a command that delivers a message, and quotes its output without the secrets of its command line."""
 
 import re
-from typing import Sequence
+from collections.abc import Sequence
 
 from sundog.alert.parts.reply_quoting import WITHHELD, reveals_secret
 from sundog.errors import SundogError

@@ -9,11 +9,12 @@ import contextlib
 import socket
 import ssl
 import time
+from collections.abc import Mapping
 from email.message import Message as Headers
 from email.utils import mktime_tz, parsedate_tz
 from http import HTTPStatus
 from http.client import HTTPException, RemoteDisconnected
-from typing import Mapping, NamedTuple, Optional
+from typing import NamedTuple
 from urllib.parse import SplitResult, urlsplit
 
 from sundog import alert
@@ -46,12 +47,12 @@ class Response(NamedTuple):
         return 200 <= self.status < 300
 
     @property
-    def date(self) -> Optional[float]:
+    def date(self) -> float | None:
         """The time on the server's clock, in seconds since 1970."""
         return _http_date(str(self.headers.get("Date", "")))
 
     @property
-    def retry_after_s(self) -> Optional[float]:
+    def retry_after_s(self) -> float | None:
         """The pause that the server asks for, given as seconds or as a date (RFC 9110, 10.2.3)."""
         value = str(self.headers.get("Retry-After", "")).strip()
         if value.isascii() and value.isdigit():
@@ -69,7 +70,7 @@ def request(
     headers: Mapping[str, str] = {},
     *,
     certificate: str = "trusted",
-    proxy: Optional[Proxy] = None,
+    proxy: Proxy | None = None,
     wants_body: bool = False,
 ) -> Response:
     """Send a request and return the answer, whatever its status. Raises SundogError if there is none.
@@ -163,7 +164,7 @@ def _explain(error: Exception) -> str:
     return strerror(error) if getattr(error, "strerror", None) else type(error).__name__
 
 
-def _http_date(value: str) -> Optional[float]:
+def _http_date(value: str) -> float | None:
     with contextlib.suppress(ValueError, OverflowError, IndexError):
         parts = parsedate_tz(value)
         if parts is not None and 1970 < parts[0] < 3000:

@@ -41,7 +41,7 @@ class LimitedSocket(BoundedReader):
                 ),
                 msg("check the address and port of the alert"),
             ) from None
-        except socket.timeout:
+        except TimeoutError:
             raise AnswerCutOff(
                 msg("{peer} has not answered within {timeout_s:g} s", peer=self._peer, timeout_s=self._timeout_s)
             ) from None

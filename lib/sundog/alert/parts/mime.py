@@ -2,11 +2,11 @@
 
 import hashlib
 import re
+from collections.abc import Sequence
 from email.header import Header
 from email.message import EmailMessage
 from email.policy import SMTP
 from email.utils import formatdate
-from typing import Sequence
 
 from sundog.alert import Message
 from sundog.text import shorten

@@ -9,7 +9,7 @@ import base64
 import html
 import quopri
 import re
-from typing import Iterable, Iterator, Union
+from collections.abc import Iterable, Iterator
 from urllib.parse import unquote
 
 from sundog.messages import msg
@@ -26,7 +26,7 @@ _PIECE = 6
 _DEPTH = 3
 
 
-def quote_answer(answer: Union[bytes, str], secrets: Iterable[str] = ()) -> str:
+def quote_answer(answer: bytes | str, secrets: Iterable[str] = ()) -> str:
     """Return "it says: ..." for the remedy of an error, or WITHHELD, or "" if the answer is empty."""
     text = clean(answer, _SEARCHED_CHARACTERS)
     if not text:

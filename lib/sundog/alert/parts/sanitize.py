@@ -1,7 +1,8 @@
 """Prepares a message for a receiver. Its text may hold a server's answer, a command's output or a user's note."""
 
 import json
-from typing import Any, Callable, Mapping
+from collections.abc import Callable, Mapping
+from typing import Any
 
 from sundog.alert import Message
 from sundog.text import ELLIPSIS, clean, printable, shorten

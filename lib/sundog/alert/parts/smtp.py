@@ -2,7 +2,7 @@
 
 import smtplib
 import ssl
-from typing import Callable, Optional, Sequence
+from collections.abc import Callable, Sequence
 
 from sundog import alert
 from sundog.alert.parts.limited_socket import AnswerCutOff, LimitedSocket
@@ -24,7 +24,7 @@ class SmtpClient(smtplib.SMTP):
     A server has ANSWER_S for each reply, and `confirmation_s` for the one after the end of the mail.
     """
 
-    def __init__(self, host: str, port: int, confirmation_s: float, context: Optional[ssl.SSLContext] = None) -> None:
+    def __init__(self, host: str, port: int, confirmation_s: float, context: ssl.SSLContext | None = None) -> None:
         self.reply_s = alert.ANSWER_S
         self._peer = msg("mail server {host}", host=host)
         self._confirmation_s = confirmation_s

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Sequence
+from collections.abc import Sequence
 
 from sundog.cli.parts import config_change, dialogue
 from sundog.cli.parts.cause_codes import is_unknown_operation

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import shlex
-from typing import Sequence
+from collections.abc import Sequence
 
 from sundog.cli.parts.command_context import Session
 from sundog.config.model import Cluster, Group, Resource

@@ -6,7 +6,6 @@ This module is slow to import. A command that also has read-only subcommands imp
 import os
 from functools import partial
 from pathlib import Path
-from typing import Optional
 
 from sundog.cli.parts.command_context import Session
 from sundog.config.install import DIRECTORY
@@ -96,7 +95,7 @@ def _parse_change(old: Cluster, text: str) -> Cluster:
     return require_valid(examine_text(text, msg("{path} as changed", path=path()), active=old))
 
 
-def examine_text(text: str, name: str, in_force: bool = False, active: Optional[Cluster] = None) -> ValidationResult:
+def examine_text(text: str, name: str, in_force: bool = False, active: Cluster | None = None) -> ValidationResult:
     """Validate a configuration whose files are in the directory of the active one."""
     from sundog.resource import parameters
 

@@ -6,8 +6,9 @@ exceptions are the offline changes, and every change on a cluster's only node.
 
 import contextlib
 import os
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from typing import Any, Mapping, Optional, Sequence
+from typing import Any
 
 from sundog import platforms, runtime
 from sundog._cautions import stopping_groups
@@ -74,7 +75,7 @@ def read_active_digest(paths: NodePaths) -> str:
     return "" if ledger is None else ledger.config_digest
 
 
-def find_newest_secret(cluster: Cluster, name: str) -> Optional[SecretVersion]:
+def find_newest_secret(cluster: Cluster, name: str) -> SecretVersion | None:
     """Return the newest version of a secret on the nodes that run, which a change must supersede."""
     answers = _ask_running_nodes([cluster], {"op": "secret-offer", "versions": "{}"}).values()
     found = [answer["states"][name][0] for answer in answers if name in answer["states"]]
@@ -107,7 +108,7 @@ def _has_active_resources() -> bool:
     return False
 
 
-def _load_installed(paths: NodePaths) -> Optional[Cluster]:
+def _load_installed(paths: NodePaths) -> Cluster | None:
     with contextlib.suppress(SundogError):
         return load(paths.file, parameters())
     return None
@@ -130,7 +131,7 @@ def _ask_all(cluster: Cluster, request: Mapping[str, Any]) -> dict[str, Answer]:
     return {node: answer for node, answer in runtime.current().run_loop(peers.ask_all(request)).items() if answer["ok"]}
 
 
-def _record(paths: NodePaths, change: Optional[offline_change.OfflineChange]) -> None:
+def _record(paths: NodePaths, change: offline_change.OfflineChange | None) -> None:
     try:
         if change is None:
             offline_change.discard(paths.var)

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Mapping, Optional, Sequence
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING
 
 from sundog import runtime
 from sundog.cli.parts import accept_loss_option, cause_codes, maintenance
@@ -48,7 +49,7 @@ def run_for_patterns(
     patterns: Sequence[str],
     dry_run: bool,
     node: str,
-    timeout: Optional[float],
+    timeout: float | None,
     anyway: bool = False,
 ) -> None:
     """Run a request for the groups that the names and patterns match.
@@ -84,7 +85,7 @@ def run_for_patterns(
             run_requests(session, goals, timeout, anyway)
 
 
-def run_requests(session: Session, goals: Sequence[GroupGoal], timeout: Optional[float], anyway: bool) -> None:
+def run_requests(session: Session, goals: Sequence[GroupGoal], timeout: float | None, anyway: bool) -> None:
     """Run the requests in parallel; a failure of one does not stop the others.
 
     Raises TimedOut if timeouts are the only failures, and otherwise Failed.
@@ -172,7 +173,7 @@ def submit_request(session: Session, goal: GroupGoal, anyway: bool) -> GoalOutco
 
 
 def run_request(
-    session: Session, request: str, group: str, node: str, timeout: Optional[float], anyway: bool = False
+    session: Session, request: str, group: str, node: str, timeout: float | None, anyway: bool = False
 ) -> None:
     """Send the request and, unless `timeout` (seconds) is None, wait for its outcome. Raises Failed, TimedOut."""
     if request != "online":
@@ -219,7 +220,7 @@ def run_request(
     )
 
 
-def start_with_loss(session: Session, group: str, node: str, dry_run: bool, timeout: Optional[float]) -> bool:
+def start_with_loss(session: Session, group: str, node: str, dry_run: bool, timeout: float | None) -> bool:
     """Start a group with a loss of data. Return False if a normal start loses nothing.
 
     Raises Failed, TimedOut.

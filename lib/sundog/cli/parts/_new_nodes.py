@@ -1,6 +1,6 @@
 """Tells the operator how to put a node to use that has just been added to the cluster."""
 
-from typing import Iterable
+from collections.abc import Iterable
 
 from sundog.config.model import Cluster
 from sundog.terminal.node_roles import describe_unused_node

@@ -1,14 +1,17 @@
 """The option --accept-outage of the commands for planned work."""
 
+from collections.abc import Callable
+from typing import Any
+
 import click
 
-from sundog.cli.parts.command_context import Handler, Session
+from sundog.cli.parts.command_context import Session
 from sundog.messages import msg
 
 OVERRIDE = msg("to go on without that repair, add --accept-outage")
 
 
-def outage_option(command: Handler) -> Handler:
+def outage_option[Handler: Callable[..., Any]](command: Handler) -> Handler:
     """Add the option. It is stored in the session, whose `consent` the requests pass on."""
 
     def remember(context: click.Context, _: click.Parameter, value: bool) -> None:

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, NamedTuple, Sequence
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, NamedTuple
 
 from sundog.cli.parts.command_context import Session
 from sundog.cli.parts.group_patterns import is_pattern, match_groups

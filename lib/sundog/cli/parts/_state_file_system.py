@@ -2,7 +2,6 @@
 
 import os
 from contextlib import closing, suppress
-from typing import Optional
 
 import click
 
@@ -39,7 +38,7 @@ def choose_dataset() -> str:
     return f"{pool}/sundog" if pool else ""
 
 
-def offer_file_system(session: Session, is_wanted: Optional[bool], can_ask: bool) -> None:
+def offer_file_system(session: Session, is_wanted: bool | None, can_ask: bool) -> None:
     """Create the file system if the host needs one and the operator wants it. `is_wanted` is the option's value."""
     dataset = ""
     if is_wanted:

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING, Optional, Sequence, TypedDict
+from typing import TYPE_CHECKING, TypedDict
 
 from sundog.cli.parts.command_context import Session
 from sundog.control.client import Refused
@@ -28,15 +29,15 @@ class ZoneRow(TypedDict):
 
     zone: str
     state: str
-    node: Optional[str]
+    node: str | None
     group: str
     resource: str
     brand: str
     addresses: list[str]
-    memory_bytes: Optional[int]
-    availability: Optional[PeriodFigures]
+    memory_bytes: int | None
+    availability: PeriodFigures | None
     reason: str
-    stopped: Optional[StoppedResource]
+    stopped: StoppedResource | None
     suspended: bool
     edited_on: list[str]
 

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from datetime import datetime
-from typing import TYPE_CHECKING, Mapping, NamedTuple, Optional
+from typing import TYPE_CHECKING, NamedTuple
 
 from sundog import runtime
 from sundog.cli.parts.command_context import Session
@@ -25,7 +26,7 @@ class DataLoss(NamedTuple):
 
     node: str
     stale: list[StaleDevices]
-    replica: Optional[ReplicaLoss] = None
+    replica: ReplicaLoss | None = None
     missing_logs: Mapping[str, list[str]] = {}
 
 

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import math
 import time
-from typing import TYPE_CHECKING, Optional, Sequence
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
 
 from sundog.incident.render import format_duration
 from sundog.language.records import localise_reason
@@ -57,7 +58,7 @@ def _format_figures(figures: PeriodFigures, is_utc: bool) -> tuple[str, ...]:
     )
 
 
-def format_percent(percent: Optional[float]) -> str:
+def format_percent(percent: float | None) -> str:
     """Round down, so that a group that had an outage never shows 100 %."""
     return msg("unknown") if percent is None else f"{math.floor(percent * 1000) / 1000:.3f} %"
 
@@ -73,7 +74,7 @@ def _format_downtime(seconds: float, is_lower_bound: bool) -> str:
     return msg("at least {age}", age=age) if is_lower_bound else age
 
 
-def _count_ready(standbys: Optional[GroupStandbys]) -> str:
+def _count_ready(standbys: GroupStandbys | None) -> str:
     if standbys is None:
         return msg("unknown")
     return f"{len(standbys['ready'])}/{len(standbys['ready']) + len(standbys['not_ready'])}"

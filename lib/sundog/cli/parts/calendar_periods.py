@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import calendar
 import re
-from typing import TYPE_CHECKING, NamedTuple, Optional, TypeVar, cast
+from typing import TYPE_CHECKING, NamedTuple, cast
 
 from sundog.config.fields import quoted
 from sundog.errors import ConfigProblem
@@ -13,8 +13,6 @@ from sundog.messages import msg
 
 if TYPE_CHECKING:
     from sundog.control.replies.availability import ApplicationFigures, GroupAvailability
-
-_Figures = TypeVar("_Figures", bound="ApplicationFigures")
 
 
 class CalendarPeriod(NamedTuple):
@@ -37,7 +35,7 @@ def parse_period(text: str) -> CalendarPeriod:
     return CalendarPeriod(text, begins_at, ends_at)
 
 
-def restrict_to_period(group: GroupAvailability, until: float, period: CalendarPeriod) -> Optional[GroupAvailability]:
+def restrict_to_period(group: GroupAvailability, until: float, period: CalendarPeriod) -> GroupAvailability | None:
     """Return the part of the figures that lies in the period, or None if they cover none of it."""
     part = _restrict(group, until, period)
     if part and "applications" in group:
@@ -46,7 +44,7 @@ def restrict_to_period(group: GroupAvailability, until: float, period: CalendarP
     return part
 
 
-def _restrict(group: _Figures, until: float, period: CalendarPeriod) -> Optional[_Figures]:
+def _restrict[Figures: "ApplicationFigures"](group: Figures, until: float, period: CalendarPeriod) -> Figures | None:
     since = max(group["since"], period.begins_at)
     length_s = min(until, period.ends_at) - since
     if length_s <= 0:
@@ -66,4 +64,4 @@ def _restrict(group: _Figures, until: float, period: CalendarPeriod) -> Optional
         "unmeasured": unmeasured,
         "days": days,
     }
-    return cast(_Figures, {**group, **figures})
+    return cast(Figures, {**group, **figures})

@@ -1,8 +1,9 @@
 """The context of every subcommand: the connection to the coordinator, text or JSON output, and exit statuses."""
 
 import json
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any, Callable, Iterable, Iterator, TypeVar
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -25,8 +26,6 @@ NO_DAEMON = 3
 EXITS = """\b
 Exit status: 0 success; 1 failed or refused; 2 wrong usage or configuration;
 3 the coordinator on this host does not answer; 4 timed out while waiting."""
-
-Handler = TypeVar("Handler", bound=Callable[..., Any])
 
 
 class Session(ProcedureSession):
@@ -92,7 +91,7 @@ def pass_session(command: Callable[..., Any]) -> Callable[..., Any]:
     return click.make_pass_decorator(Session, ensure=True)(command)
 
 
-def json_option(command: Handler) -> Handler:
+def json_option[Handler: Callable[..., Any]](command: Handler) -> Handler:
     """Add the option --json. It is stored in the session, so that errors are printed as JSON too."""
 
     def remember(context: click.Context, _: click.Parameter, value: bool) -> bool:

@@ -1,6 +1,7 @@
 """The option --comment of the commands that create a configuration version."""
 
-from typing import Any, Callable
+from collections.abc import Callable
+from typing import Any
 
 import click
 

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import os
-from typing import TYPE_CHECKING, Any, Iterable, Literal, Mapping, Optional
+from collections.abc import Iterable, Mapping
+from typing import TYPE_CHECKING, Any, Literal
 
 import click
 
@@ -32,7 +33,7 @@ def complete_groups_and_zones(context: click.Context, parameter: click.Parameter
     return with_prefix(dict.fromkeys([*groups, *_list_zone_names(status)]), prefix)
 
 
-def _list_zone_names(status: Optional[ClusterStatus]) -> list[str]:
+def _list_zone_names(status: ClusterStatus | None) -> list[str]:
     from sundog.procedures import _zone_names
 
     return sorted({zone.name for zone in _zone_names.list_zones(status)}) if status else []
@@ -75,7 +76,7 @@ def complete_files(context: click.Context, parameter: click.Parameter, prefix: s
     return click.Path().shell_complete(context, parameter, prefix)
 
 
-def resolve_config_path(context: click.Context, parameter: click.Parameter, path: Optional[str]) -> Optional[str]:
+def resolve_config_path(context: click.Context, parameter: click.Parameter, path: str | None) -> str | None:
     """Replace a directory that 'sundog export' wrote with the path of its cluster.yaml."""
     return os.path.join(path, "cluster.yaml") if path and os.path.isdir(path) else path
 
@@ -98,7 +99,7 @@ def create_control(context: click.Context) -> Control:
     return Control(str(context.find_root().params.get("control") or CONTROL), TIMEOUT_S, message_ids=True)
 
 
-def _fetch_status(context: click.Context) -> Optional[ClusterStatus]:
+def _fetch_status(context: click.Context) -> ClusterStatus | None:
     try:
         return create_control(context).status()
     except SundogError:

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import sys
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any, Callable, Mapping, Optional, Sequence
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -60,7 +61,7 @@ def yes_option(handler: Callable[..., Any]) -> Callable[..., Any]:
     )(handler)
 
 
-def load_file(session: Session, file: str) -> tuple[Cluster, Optional[int]]:
+def load_file(session: Session, file: str) -> tuple[Cluster, int | None]:
     """Load a configuration file. Return it, and the version that it was exported from. Raises ConfigError."""
     from sundog.resource import parameters
 
@@ -76,7 +77,7 @@ def load_file(session: Session, file: str) -> tuple[Cluster, Optional[int]]:
     return replace(reading.cluster, source=source), base
 
 
-def _fetch_active(session: Session) -> Optional[Cluster]:
+def _fetch_active(session: Session) -> Cluster | None:
     from sundog.resource import parameters
 
     try:

@@ -1,6 +1,7 @@
 """Prints text and asks questions in the user's language. Commands use these functions in place of click's."""
 
-from typing import Any, Callable
+from collections.abc import Callable
+from typing import Any
 
 import click
 

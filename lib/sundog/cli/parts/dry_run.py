@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING, Collection, Iterator, Optional, Sequence, cast
+from typing import TYPE_CHECKING, cast
 
 import click
 
@@ -24,7 +25,7 @@ if TYPE_CHECKING:
 _PREVIEW_TIMEOUT_S = 120.0
 
 
-def format_estimate(seconds: Optional[float]) -> str:
+def format_estimate(seconds: float | None) -> str:
     if seconds is None:
         return msg("unknown")
     return format_seconds(seconds, 1) if seconds < 120 else format_downtime(seconds)

@@ -1,7 +1,6 @@
 """The comment in an exported cluster.yaml that records its base version, so that applying it undoes no later change."""
 
 import re
-from typing import Optional
 
 _LINE = r"# sundog: based on configuration (\d{1,9}) of cluster (\S+)"
 
@@ -10,7 +9,7 @@ def format_stamp(version: int, cluster: str) -> str:
     return f"# sundog: based on configuration {version} of cluster {cluster}"
 
 
-def split(source: str, cluster: str) -> tuple[str, Optional[int]]:
+def split(source: str, cluster: str) -> tuple[str, int | None]:
     """Return the text without the comment, and the recorded version, or None if there is none for this cluster."""
     pattern = re.compile(rf"^{_LINE}[ \t]*\r?\n", re.MULTILINE)
     match = pattern.search(source)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from typing import TYPE_CHECKING, Optional
+from typing import TYPE_CHECKING
 
 from sundog import runtime
 from sundog.cli.parts import dialogue
@@ -67,7 +67,7 @@ class FullCopyDisplay:
         rate = self._measure_rate(node, progress["sent_bytes"], now)
         return text if rate is None else text + f", {format_bytes(rate)}/s"
 
-    def _measure_rate(self, node: str, sent: int, now: float) -> Optional[float]:
+    def _measure_rate(self, node: str, sent: int, now: float) -> float | None:
         began_at, sent_before = self._first_samples.setdefault(node, (now, sent))
         if sent < sent_before:  # the copy has begun again
             self._first_samples[node] = (now, sent)

@@ -1,8 +1,8 @@
 """Selects groups by name or shell pattern."""
 
 import os
+from collections.abc import Collection, Sequence
 from fnmatch import fnmatchcase
-from typing import Collection, Sequence
 
 from sundog.cli.parts.command_context import Failed
 from sundog.messages import msg

@@ -5,7 +5,7 @@ by columns instead of characters.
 """
 
 import re
-from typing import Iterable, Optional
+from collections.abc import Iterable
 
 import click
 
@@ -44,7 +44,7 @@ def split_option_help(text: str) -> list[str]:
 
 
 class TranslatingFormatter(click.HelpFormatter):
-    def __init__(self, language: str, width: Optional[int], max_width: Optional[int]) -> None:
+    def __init__(self, language: str, width: int | None, max_width: int | None) -> None:
         super().__init__(width=width, max_width=max_width)
         self._columns: int = self.width
         self.width = _UNLIMITED_WIDTH
@@ -61,7 +61,7 @@ class TranslatingFormatter(click.HelpFormatter):
         for line in more:
             self.write(f"{' ' * margin}{line}\n")
 
-    def write_usage(self, prog: str, args: str = "", prefix: Optional[str] = None) -> None:
+    def write_usage(self, prog: str, args: str = "", prefix: str | None = None) -> None:
         self._write_wrapped(f"{self._translate('Usage:')} {prog} ", args)
 
     def write_heading(self, heading: str) -> None:

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import os
 from collections import Counter
-from typing import TYPE_CHECKING, Any, Callable, Iterable, Mapping, NamedTuple, Optional
+from collections.abc import Callable, Iterable, Mapping
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import click
 
@@ -49,7 +50,7 @@ def parse_duration_option(context: click.Context, option: click.Parameter, value
     return int(for_s)
 
 
-def parse_reason(context: click.Context, option: click.Parameter, value: Optional[str]) -> str:
+def parse_reason(context: click.Context, option: click.Parameter, value: str | None) -> str:
     if value is None:
         return ""
     if not value.split():
@@ -127,7 +128,7 @@ def has_maintenance_to_end(session: Session, group: str, node: str = "") -> bool
     return session.json and find_maintenance(session.control.status(), group, node) is not None
 
 
-def find_maintenance(status: ClusterStatus, group: str, node: str) -> Optional[MaintenanceEntry]:
+def find_maintenance(status: ClusterStatus, group: str, node: str) -> MaintenanceEntry | None:
     """Return the maintenance record of the node, else of the group, else of the cluster."""
     group, _, name = ("" if node else group).partition(".")
     return next((entry for entry in status.get("maintenance") or () if is_about(entry, node, group, name)), None)
@@ -150,7 +151,7 @@ def _ask_leader(session: Session, request: str, **params: Any) -> GroupRequestRe
         ) from refused
 
 
-def drain(session: Session, node: str, reason: str, for_s: int, timeout: "float | None") -> None:
+def drain(session: Session, node: str, reason: str, for_s: int, timeout: float | None) -> None:
     """Drain the node and, unless `timeout` (seconds) is None, wait until it is empty. Raises Failed, TimedOut."""
     status = session.control.status()
     initial_groups = {name for name, group in status["groups"].items() if is_on_node(group, node)}

@@ -1,7 +1,6 @@
 """`sundog init --pacemaker`: configures the Pacemaker agent on this host, and starts it."""
 
 import os
-from typing import Optional
 
 from sundog.cli.parts.command_context import Session
 from sundog.cli.parts.service_setup import report_changes
@@ -32,7 +31,7 @@ cluster: "{name}"
 """
 
 
-def set_up_agent(session: Session, name: Optional[str], with_console: bool) -> None:
+def set_up_agent(session: Session, name: str | None, with_console: bool) -> None:
     """Write the agent's settings if it has none, and start it."""
     session.record_change(False)
     installation.require_installable(run, (AGENT, CONSOLE) if with_console else (AGENT,))

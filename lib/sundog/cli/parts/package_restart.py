@@ -8,8 +8,9 @@ even if that fails, because they must not keep running with the files of another
 from __future__ import annotations
 
 import math
+from collections.abc import Callable
 from contextlib import suppress
-from typing import TYPE_CHECKING, Callable, Optional
+from typing import TYPE_CHECKING
 
 from sundog import polling, runtime
 from sundog.cli.parts.command_context import Session
@@ -80,7 +81,7 @@ def restart_with_long_leases(session: Session, restart: Callable[[], None], leas
             set_multiplier(session, 1, 0)
 
 
-def _lengthen_leases(session: Session, status: ClusterStatus, lease_s: float) -> Optional[MaintenanceEntry]:
+def _lengthen_leases(session: Session, status: ClusterStatus, lease_s: float) -> MaintenanceEntry | None:
     """Set a timeout multiplier if one is needed. Return it if it may be removed after the restart.
 
     An existing multiplier is never cut short. One that is about to expire is renewed, and then left to expire.
@@ -101,12 +102,12 @@ def _lengthen_leases(session: Session, status: ClusterStatus, lease_s: float) ->
     return find_multiplier(renewed) if renewed is not None and earlier is None else None
 
 
-def _coordinator_run_id(status: ClusterStatus) -> Optional[int]:
+def _coordinator_run_id(status: ClusterStatus) -> int | None:
     """Return a value that changes with every start of this node's coordinator."""
     return status["nodes"][status["node"]]["run"]
 
 
-def _wait_for(session: Session, condition: Callable[[ClusterStatus], bool], within_s: float) -> Optional[ClusterStatus]:
+def _wait_for(session: Session, condition: Callable[[ClusterStatus], bool], within_s: float) -> ClusterStatus | None:
     """Return the first status that meets the condition, or None if there is none in time."""
     for _ in polling.attempts(within_s, _POLL_S):
         with suppress(SundogError):

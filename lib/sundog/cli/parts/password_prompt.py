@@ -1,7 +1,6 @@
 """Reads a password or passphrase from a prompt, a file or standard input: never from the command line."""
 
 import sys
-from typing import Optional
 
 from sundog.cli.parts import dialogue
 from sundog.errors import ConfigProblem
@@ -20,7 +19,7 @@ def is_interactive() -> bool:
     return sys.stdin is not None and sys.stdin.isatty()
 
 
-def read_hidden(file: Optional[str], what: str, twice: bool) -> str:
+def read_hidden(file: str | None, what: str, twice: bool) -> str:
     """Read a secret. `what` is "value" or "passphrase", and `file` may be "-". Raises ConfigProblem."""
     what, question = _KINDS.get(what, (what, what.capitalize()))
     if file not in (None, "-"):

@@ -1,6 +1,7 @@
 """Resolves NAME or GROUP.NAME and suspends its recovery, for `sundog monitor` and `sundog resource`."""
 
-from typing import Any, Callable, Sequence
+from collections.abc import Callable, Sequence
+from typing import Any
 
 import click
 

@@ -2,8 +2,8 @@
 
 import ipaddress
 import re
+from collections.abc import Callable, Sequence
 from functools import partial
-from typing import Callable, Optional, Sequence
 
 import click
 
@@ -44,7 +44,7 @@ class PairSettings:
         self._shared = [link for link in own if is_remote and link.routed] or own
         self._is_interactive = is_interactive
 
-    def choose_pair(self, dataset: Optional[str], standby: Optional[str], addresses: Sequence[str]) -> ReplicatedPair:
+    def choose_pair(self, dataset: str | None, standby: str | None, addresses: Sequence[str]) -> ReplicatedPair:
         """Return the pair from the options, and ask for those that are missing."""
         return ReplicatedPair(
             self._choose("--replicate", dataset, msg("Dataset to replicate"), partial(parse_field, ReplicatedDataset)),
@@ -52,7 +52,7 @@ class PairSettings:
             self._choose_addresses(addresses),
         )
 
-    def choose_witness(self, witness: Optional[str], pair: Optional[ReplicatedPair]) -> str:
+    def choose_witness(self, witness: str | None, pair: ReplicatedPair | None) -> str:
         taken = [*(own.address for own in self._own), *(pair.addresses if pair else ())]
 
         def parse(text: str) -> str:
@@ -65,7 +65,7 @@ class PairSettings:
 
         return self._choose("--witness", witness, msg("Address of the witness, a third host that breaks ties"), parse)
 
-    def choose_max_loss(self, given: Optional[str], timing: Timing) -> str:
+    def choose_max_loss(self, given: str | None, timing: Timing) -> str:
         """Return the replica's `max_loss`, or "" for a script that gives none."""
         if given is None and not self._is_interactive:
             return ""
@@ -83,7 +83,7 @@ class PairSettings:
 
         return self._choose("--max-loss", given, question, parse)
 
-    def _choose(self, option: str, given: Optional[str], question: str, parse: Callable[[str], str]) -> str:
+    def _choose(self, option: str, given: str | None, question: str, parse: Callable[[str], str]) -> str:
         if given is not None:
             return parse_option(parse, option, given)
         if not self._is_interactive:

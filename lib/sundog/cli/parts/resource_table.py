@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection, Iterator, Sequence
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any, Collection, Iterator, Sequence
+from typing import TYPE_CHECKING, Any
 
 from sundog.cli.parts.cause_codes import is_unknown_operation
 from sundog.cli.parts.command_context import Failed, Session

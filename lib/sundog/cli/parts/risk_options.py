@@ -1,6 +1,6 @@
 """The options and questions with which a user accepts a risk (config/risks.py). `--yes` accepts none."""
 
-from typing import Sequence
+from collections.abc import Sequence
 
 import click
 

@@ -1,8 +1,9 @@
 """`sundog init --single` and `sundog init --as-witness`: configure this host, and start its services."""
 
 import os
+from collections.abc import Mapping, Sequence
 from dataclasses import asdict
-from typing import Any, Mapping, Optional, Sequence
+from typing import Any
 
 import click
 
@@ -25,7 +26,7 @@ _START_TIMEOUT_S = 180.0
 _POLL_S = 0.2
 
 
-def set_up_single(session: Session, places: NodePaths, name: Optional[str], with_console: bool) -> None:
+def set_up_single(session: Session, places: NodePaths, name: str | None, with_console: bool) -> None:
     """Write what a single host lacks, start its services, and wait until the coordinator takes requests."""
     installation = platforms.of_operating_system().installation
     session.record_change(False)
@@ -70,7 +71,7 @@ def _wait_for_coordinator(session: Session) -> None:
 
 
 def set_up_witness(
-    session: Session, places: NodePaths, cluster: Optional[str], key: Optional[str], listen: Optional[str]
+    session: Session, places: NodePaths, cluster: str | None, key: str | None, listen: str | None
 ) -> None:
     """Write what a witness host lacks, and start the witness."""
     try:

@@ -1,6 +1,6 @@
 """The requests and the warning of `sundog group online --despite-silent-site`."""
 
-from typing import Sequence
+from collections.abc import Sequence
 
 from sundog.cli.parts.command_context import Session
 from sundog.cli.parts.group_patterns import match_groups

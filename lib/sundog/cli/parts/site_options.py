@@ -1,13 +1,11 @@
 """The options that give a new node or quorum device its site."""
 
-from typing import Optional
-
 import click
 
 from sundog.config.fields import BadValue, Name
 
 
-def parse_site(context: click.Context, option: click.Parameter, value: Optional[str]) -> str:
+def parse_site(context: click.Context, option: click.Parameter, value: str | None) -> str:
     try:
         return "" if value is None else str(Name.parse(value.strip()))
     except BadValue as error:

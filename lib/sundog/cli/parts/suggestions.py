@@ -3,9 +3,9 @@
 A suggestion omits the arguments and options, because other products give them other meanings.
 """
 
+from collections.abc import Iterable, Sequence
 from difflib import get_close_matches
 from itertools import product
-from typing import Iterable, Sequence
 
 import click
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Optional
+from typing import TYPE_CHECKING
 
 import click
 
@@ -33,7 +33,7 @@ def timeouts_of(status: ClusterStatus) -> ActiveTimeouts:
     return status["timeouts"]
 
 
-def find_multiplier(status: ClusterStatus, group: str = "") -> Optional[MaintenanceEntry]:
+def find_multiplier(status: ClusterStatus, group: str = "") -> MaintenanceEntry | None:
     """Return the multiplier that is set for the group or, without a group, for the cluster."""
     return next(
         (entry for entry in status.get("maintenance", ()) if "factor" in entry and entry["group"] == group), None

@@ -1,14 +1,14 @@
 """The advice that `sundog init` and `sundog join` print on a virtual machine."""
 
 from dataclasses import asdict
-from typing import Any, Optional
+from typing import Any
 
 from sundog.config.fence_offers import format_offers, offer_devices
 from sundog.config.hypervisors import VirtualMachine
 from sundog.messages import msg
 
 
-def format_advice(node: str, machine: Optional[VirtualMachine], unfenced_vms: str) -> list[str]:
+def format_advice(node: str, machine: VirtualMachine | None, unfenced_vms: str) -> list[str]:
     if machine is None or unfenced_vms in ("wait", "accept"):
         return []
     risk = msg(
@@ -27,5 +27,5 @@ def format_advice(node: str, machine: Optional[VirtualMachine], unfenced_vms: st
     return [risk, step, *(f"  {offer}" for offer in offers)]
 
 
-def json_fields(machine: Optional[VirtualMachine]) -> dict[str, Any]:
+def json_fields(machine: VirtualMachine | None) -> dict[str, Any]:
     return {"virtual_machine": {**asdict(machine), "fence_offers": offer_devices(machine)}} if machine else {}

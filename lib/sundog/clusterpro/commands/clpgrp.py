@@ -1,7 +1,7 @@
 """clpgrp: starts, stops and moves groups, and names a group's server."""
 
 import sys
-from typing import Sequence
+from collections.abc import Sequence
 
 from sundog.clusterpro.commands.command_line import FLAG, VALUE, Arguments, BadOption, ClpCommand, write_lines
 from sundog.clusterpro.commands.names import Named, NameTable, find

@@ -1,7 +1,7 @@
 """clpmonctrl: suspends and resumes monitors, and shows and clears their recovery counts."""
 
 import sys
-from typing import Iterator
+from collections.abc import Iterator
 
 from sundog.clusterpro.commands.command_line import (
     FLAG,

@@ -1,7 +1,7 @@
 """clprsc: stops and starts single resources of a running group, as `sundog resource stop` and `start` do."""
 
 import sys
-from typing import Mapping, Sequence
+from collections.abc import Mapping, Sequence
 
 from sundog.clusterpro.commands.command_line import (
     FLAG,

@@ -2,7 +2,8 @@
 
 import os
 import sys
-from typing import Callable, Mapping, NamedTuple, Optional, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from typing import NamedTuple
 
 from sundog.control.client import CONTROL, Control
 from sundog.errors import SundogError
@@ -72,7 +73,7 @@ class ClpCommand(NamedTuple):
     statuses: Mapping[str, int] = {}
     other_status: int = 1
 
-    def main(self, argv: Optional[Sequence[str]] = None) -> int:
+    def main(self, argv: Sequence[str] | None = None) -> int:
         words = list(sys.argv[1:] if argv is None else argv)
         try:
             if words == ["--help"]:

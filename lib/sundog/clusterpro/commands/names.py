@@ -1,6 +1,7 @@
 """Finds servers, groups, resources and monitors by their former names or by Sundog's."""
 
-from typing import Any, Mapping, Sequence
+from collections.abc import Mapping, Sequence
+from typing import Any
 
 from sundog.clusterpro.object_kinds import label_kind
 from sundog.control.client import Control, Refused

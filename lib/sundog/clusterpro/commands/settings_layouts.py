@@ -1,6 +1,6 @@
 """The layout in which clpstat shows the configuration."""
 
-from typing import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 from sundog.clusterpro.commands.names import Named, NameTable, find
 from sundog.clusterpro.commands.status_layouts import FOOTER

@@ -3,7 +3,8 @@
 Scripts search for the words Online and Normal, so a state without current evidence is always Unknown.
 """
 
-from typing import Any, Iterable, Mapping, Optional, Sequence
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any
 
 from sundog.clusterpro.commands.names import Named
 
@@ -89,7 +90,7 @@ class ClusterStates:
             return ERROR
         return _GROUP_STATES.get(group["state"], UNKNOWN)
 
-    def owner(self, name: str) -> Optional[str]:
+    def owner(self, name: str) -> str | None:
         """Return the node on which the group is known to be active."""
         return None if self.group(name) in (OFFLINE, UNKNOWN) else str(self.status["groups"][name]["owner"])
 

@@ -1,6 +1,6 @@
 """The layouts in which clpstat shows states. Scripts parse them, so every column is part of the interface."""
 
-from typing import Iterator, Sequence
+from collections.abc import Iterator, Sequence
 
 from sundog.clusterpro.commands.names import Named, NameTable
 from sundog.clusterpro.commands.states import ERROR, NORMAL, NOT_USED, OFFLINE, ONLINE, UNKNOWN, ClusterStates

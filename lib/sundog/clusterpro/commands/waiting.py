@@ -1,7 +1,8 @@
 """Waits for the result of a request, unless the caller is a script that the request itself has to wait for."""
 
 import os
-from typing import Callable, Iterable, NamedTuple, Sequence
+from collections.abc import Callable, Iterable, Sequence
+from typing import NamedTuple
 
 from sundog import runtime
 from sundog.clusterpro.commands.command_line import SUCCEEDED, write_lines

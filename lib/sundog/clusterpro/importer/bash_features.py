@@ -5,7 +5,7 @@ The search knows the common features, and skips comments and literal text. It do
 
 import posixpath
 import re
-from typing import Iterator, Mapping, Optional
+from collections.abc import Iterator, Mapping
 
 from sundog.clusterpro.importer.script_references import Reference
 from sundog.text_encodings import decode_text
@@ -62,7 +62,7 @@ def _select_sh_files(texts: Mapping[str, str]) -> set[str]:
     return selected
 
 
-def _find_first_feature(text: str) -> Optional[Reference]:
+def _find_first_feature(text: str) -> Reference | None:
     code = _LITERAL.sub(_blank, text)
     defined = set(_DEFINITION.findall(code))  # as in `alias local=typeset` or `HOSTNAME=$(hostname)`
     found = []

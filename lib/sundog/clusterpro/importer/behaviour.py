@@ -1,7 +1,8 @@
 """Describes a monitor's response to a failed check in terms that fit both products, and formats the comparison."""
 
+from collections.abc import Callable
 from itertools import zip_longest
-from typing import Any, Callable, NamedTuple, Optional
+from typing import Any, NamedTuple
 from unicodedata import east_asian_width
 
 from sundog.messages import msg
@@ -45,10 +46,10 @@ class MonitorBehaviour(NamedTuple):
     A monitor that runs no check at intervals has None in the fields that do not apply.
     """
 
-    interval_s: Optional[int] = None
-    start_wait_s: Optional[int] = None
-    tolerates_errors_s: Optional[int] = None
-    tolerates_hang_s: Optional[int] = None
+    interval_s: int | None = None
+    start_wait_s: int | None = None
+    tolerates_errors_s: int | None = None
+    tolerates_hang_s: int | None = None
     actions: tuple[RecoveryStage, ...] = ()
 
     def plain(self) -> dict[str, Any]:
@@ -63,8 +64,8 @@ class MonitorComparison(NamedTuple):
     path: str
     line: int
     target: str = ""
-    clusterpro: Optional[MonitorBehaviour] = None
-    sundog: Optional[MonitorBehaviour] = None
+    clusterpro: MonitorBehaviour | None = None
+    sundog: MonitorBehaviour | None = None
 
     @property
     def differences(self) -> list[str]:

@@ -5,8 +5,9 @@ wherever it is a word, and only quotes and brackets are followed to find the end
 """
 
 import re
+from collections.abc import Iterable, Iterator
 from itertools import islice
-from typing import Iterable, Iterator, NamedTuple
+from typing import NamedTuple
 
 #: NEC's commands. Another word that begins with clp, such as a user's name, counts only in the position of a command.
 _NEC_NAME = re.compile(

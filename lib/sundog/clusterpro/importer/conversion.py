@@ -1,6 +1,7 @@
 """Converts a CLUSTERPRO configuration in memory. The only effects are the questions that the options may ask."""
 
-from typing import Mapping, NamedTuple, Sequence
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
 
 from sundog.clusterpro.importer import xml_reader, yaml_writer
 from sundog.clusterpro.importer.decoding import decode

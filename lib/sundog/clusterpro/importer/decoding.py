@@ -2,7 +2,7 @@
 
 import codecs
 import re
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog.clusterpro.importer.errors import InputFault, InputRefused
 from sundog.config.fields import quoted
@@ -80,7 +80,7 @@ def _guess_encoding(data: bytes, declared: str) -> str:
     return by_codec[match.encoding] if match else declared
 
 
-def _try_decode(data: bytes, encoding: str) -> Optional[str]:
+def _try_decode(data: bytes, encoding: str) -> str | None:
     for codec in _CODECS[encoding]:
         try:
             return data.decode(codec)

@@ -6,8 +6,8 @@ follows anyway, and NEC's default. Where a default differs from Sundog, every si
 in a note of its own.
 """
 
+from collections.abc import Mapping
 from fnmatch import fnmatchcase
-from typing import Mapping
 
 from sundog.clusterpro.importer.draft import TODO, Draft
 from sundog.clusterpro.importer.elements import CARRIED_OVER, NOT_SUPPORTED, Element, KeyPath

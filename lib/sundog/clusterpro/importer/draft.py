@@ -1,7 +1,7 @@
 """The state of a conversion: the configuration so far, the files that go with it, and the notes for the operator."""
 
 import re
-from typing import Any, NamedTuple, Optional
+from typing import Any, NamedTuple
 
 from sundog.clusterpro.importer.behaviour import MonitorComparison
 from sundog.clusterpro.importer.elements import CHANGED, Element, KeyPath, Outcome
@@ -52,7 +52,7 @@ class Draft:
         self.files: dict[str, bytes] = {}  # those that travel with cluster.yaml
         self.file_outcomes: dict[str, Outcome] = {}  # by the name in the input
         self.neighbour_names: dict[str, str] = {}  # the new name of each file in the folder of a copied script
-        self.secrets: dict[str, Optional[str]] = {}  # None for a password that is not known
+        self.secrets: dict[str, str | None] = {}  # None for a password that is not known
         self.nodes: dict[str, str] = {}  # the node of each server, in order of priority
         self.is_recovery_disabled = False
 
@@ -60,7 +60,7 @@ class Draft:
     def is_single(self) -> bool:
         return len(self.nodes) == 1
 
-    def set(self, path: KeyPath, value: Any, origin: Optional[Element] = None) -> None:
+    def set(self, path: KeyPath, value: Any, origin: Element | None = None) -> None:
         section = self.config
         for key in path[:-1]:
             section = section.setdefault(key, {})

@@ -1,6 +1,7 @@
 """The elements of clp.conf, each with its position and with what the conversion has made of it."""
 
-from typing import Iterator, NamedTuple, Optional
+from collections.abc import Iterator
+from typing import NamedTuple, Optional
 
 from sundog.messages import msg
 from sundog.text import printable, shorten
@@ -42,7 +43,7 @@ class Element:
         self.exact_text = ""  # with the spaces around it, which count in a password
         self.children: list[Element] = []
         self.exists = True
-        self.outcome: Optional[Outcome] = None
+        self.outcome: Outcome | None = None
         #: Whether the report may show `text`. An element that no section has understood may hold a password.
         self.is_public = False
 

@@ -1,6 +1,7 @@
 """The faults for which an input is refused as a whole."""
 
-from typing import Any, NamedTuple, Sequence
+from collections.abc import Sequence
+from typing import Any, NamedTuple
 
 from sundog.errors import ConfigProblem
 from sundog.messages import join, msg

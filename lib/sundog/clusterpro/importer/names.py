@@ -1,7 +1,7 @@
 """Maps CLUSTERPRO's names, which may have spaces or begin with a digit, to unique names that Sundog accepts."""
 
 import re
-from typing import Iterable
+from collections.abc import Iterable
 
 from sundog.config.fields import Name
 

@@ -1,6 +1,7 @@
 """The inputs of a conversion besides clp.conf: the operator's options, the host's facts, and questions."""
 
-from typing import Callable, Mapping, NamedTuple, Optional
+from collections.abc import Callable, Mapping
+from typing import NamedTuple
 
 
 class Question(NamedTuple):
@@ -24,5 +25,5 @@ class ImportOptions(NamedTuple):
     quorum_disk: str = ""
     prefers_ping: bool = False
     heartbeat_timeout: str = ""
-    export_zone: Callable[[str], Optional[str]] = lambda zone: None
-    ask: Callable[[Question], Optional[str]] = lambda question: None
+    export_zone: Callable[[str], str | None] = lambda zone: None
+    ask: Callable[[Question], str | None] = lambda question: None

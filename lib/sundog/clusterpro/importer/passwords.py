@@ -1,7 +1,6 @@
 """Moves passwords out of the configuration and into secrets. No text that this module produces contains one."""
 
 import re
-from typing import Optional
 
 from sundog.clusterpro.importer.draft import STEP, TODO, Draft
 from sundog.clusterpro.importer.elements import CHANGED, Element, KeyPath, Outcome
@@ -54,7 +53,7 @@ def convert_password(draft: Draft, element: Element, path: KeyPath, name: str, i
     element.outcome = Outcome(CHANGED, path, text, action)
 
 
-def _plain_text(text: str) -> Optional[str]:
+def _plain_text(text: str) -> str | None:
     if _CIPHER_TEXT.fullmatch(text.strip()):
         return None
     try:

@@ -1,6 +1,7 @@
 """The report of an import: what became of every element and file, and what is left for the operator."""
 
-from typing import Any, Callable, Iterator, Mapping, NamedTuple, Optional, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Any, NamedTuple
 
 from sundog.clusterpro.importer.behaviour import MonitorComparison, pad
 from sundog.clusterpro.importer.draft import ASSUMED, SAFETY, STEP, TODO, Draft, Note
@@ -27,9 +28,9 @@ class ReportEntry(NamedTuple):
     line: int
     column: int
     status: str
-    value: Optional[str]
+    value: str | None
     target: str
-    target_line: Optional[int]
+    target_line: int | None
     text: str
     action: str
     is_known: bool
@@ -43,7 +44,7 @@ class ReportNote(NamedTuple):
     path: str
     line: int
     target: str
-    target_line: Optional[int]
+    target_line: int | None
     text: str
     action: str
 
@@ -173,7 +174,7 @@ def _format_row(line: str, status: str, element: str) -> str:
 def build_report(
     draft: Draft, encoding: str, line_of: Mapping[KeyPath, int], problems: Sequence[Problem]
 ) -> ImportReport:
-    def entry(path: str, line: int, column: int, value: Optional[str], outcome: Outcome) -> ReportEntry:
+    def entry(path: str, line: int, column: int, value: str | None, outcome: Outcome) -> ReportEntry:
         target = outcome.target
         return ReportEntry(
             path=path,
@@ -210,7 +211,7 @@ def nearest_key(path: KeyPath, existing: Mapping[KeyPath, object]) -> KeyPath:
     return path
 
 
-def _public_value(element: Element) -> Optional[str]:
+def _public_value(element: Element) -> str | None:
     return clean(element.text, _MAX_VALUE_LENGTH) if element.is_public else None
 
 

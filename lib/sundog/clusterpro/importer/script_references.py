@@ -3,9 +3,10 @@
 import os
 import posixpath
 import re
+from collections.abc import Iterable, Iterator
 from importlib import import_module
 from importlib.util import find_spec
-from typing import Iterable, Iterator, NamedTuple
+from typing import NamedTuple
 
 from sundog.clusterpro.commands.command_line import VALUE, is_number
 from sundog.clusterpro.importer.command_calls import CommandCall, find_calls

@@ -2,7 +2,8 @@
 
 import os
 import stat
-from typing import Mapping, NamedTuple
+from collections.abc import Mapping
+from typing import NamedTuple
 
 from sundog.clusterpro.importer.xml_reader import MAX_BYTES
 from sundog.config.size_limits import MAX_FILE_BYTES, MAX_TOTAL_BYTES

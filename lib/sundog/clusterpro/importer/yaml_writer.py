@@ -6,7 +6,8 @@ YAML.
 
 import re
 import textwrap
-from typing import Any, Mapping, Sequence
+from collections.abc import Mapping, Sequence
+from typing import Any
 
 from sundog.clusterpro.importer.elements import KeyPath
 from sundog.text import printable

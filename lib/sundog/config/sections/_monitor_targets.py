@@ -6,7 +6,8 @@ DNS or the host, because a configuration must load in the same way on every node
 """
 
 import ipaddress
-from typing import Any, Iterable, Mapping, NamedTuple, Optional, Sequence
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any, NamedTuple
 from urllib.parse import urlsplit
 
 from sundog._interfaces.monitor_type import load_monitor_type
@@ -231,7 +232,7 @@ def _list_addresses(resources: Iterable[Resource]) -> set[str]:
     return {_normalise(name) for kind, _, name in claims if kind == "address"}
 
 
-def _read_port(params: Any) -> Optional[str]:
+def _read_port(params: Any) -> str | None:
     port = getattr(params, "port", None) or urlsplit(str(getattr(params, "url", ""))).port
     return str(port) if port else None
 

@@ -1,6 +1,6 @@
 """The section `alerts`: who is notified of incidents, and how. The keys of each type are defined in sundog/alert/."""
 
-from typing import Mapping
+from collections.abc import Mapping
 
 from sundog._interfaces.alert_type import AlertType, load_alert_type
 from sundog.config.fields import Duration, Name, Word, quoted

@@ -1,6 +1,7 @@
 """The section `cluster_links`: the events that this cluster sends to remote clusters, and its responses to theirs."""
 
-from typing import Any, Iterable
+from collections.abc import Iterable
+from typing import Any
 
 from sundog.config.fields import AbsPath, Address, Command, Name, Word, quoted
 from sundog.config.model import ClusterLink, Reaction, Trigger

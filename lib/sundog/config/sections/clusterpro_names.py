@@ -4,7 +4,7 @@ The clp commands and the CLP_* variables use these names. They do not affect wha
 has since been removed is only a warning.
 """
 
-from typing import Collection, Mapping
+from collections.abc import Collection, Mapping
 
 from sundog.config.fields import Field, Name, quoted
 from sundog.config.model import ClusterproNames, FormerName

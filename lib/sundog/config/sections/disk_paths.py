@@ -4,7 +4,8 @@ Paths can differ because each host numbers its controllers in the order in which
 devfsadm/disk_link.c).
 """
 
-from typing import Any, Collection, Mapping
+from collections.abc import Collection, Mapping
+from typing import Any
 
 from sundog.config.fields import RawPartition, quoted
 from sundog.config.schema_shapes import Key, LocatedValue, Named, ParsedSection, ProblemCollector, Scalar

@@ -1,7 +1,5 @@
 """The key `drill` of a group: the schedule and the limits of its drills."""
 
-from typing import Optional
-
 from sundog.config.fields import Duration, Size
 from sundog.config.model import DrillSettings
 from sundog.config.schema_shapes import Key, ParsedSection, ProblemCollector, Scalar, Section
@@ -52,7 +50,7 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
             )
 
 
-def build(spec: ParsedSection) -> Optional[DrillSettings]:
+def build(spec: ParsedSection) -> DrillSettings | None:
     if "drill" not in spec.names:
         return None
     keys = spec.record("drill")

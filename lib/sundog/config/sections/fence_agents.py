@@ -4,7 +4,8 @@ take.
 The tables are derived from the agents' sources (github.com/ClusterLabs/fence-agents, 4.17).
 """
 
-from typing import Any, Iterable, Mapping, NamedTuple
+from collections.abc import Iterable, Mapping
+from typing import Any, NamedTuple
 
 from sundog.config.fields import AbsPath, Field, Name, Word, strangers
 from sundog.config.schema_shapes import Key, Named, ParsedSection, ProblemCollector, Scalar, closest_match

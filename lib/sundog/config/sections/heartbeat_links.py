@@ -1,8 +1,9 @@
 """The section `links`: validates and builds the heartbeat links, and finds the links that connect two nodes."""
 
 import ipaddress
+from collections.abc import Mapping, Sequence
 from functools import lru_cache
-from typing import Any, ClassVar, Mapping, Optional, Sequence, Union
+from typing import Any, ClassVar
 
 from sundog.config.fields import AbsPath, Name, Network
 from sundog.config.model import Cluster, DiskHolder, DiskLink, LanLink, NodeSpec, SerialLink
@@ -22,7 +23,7 @@ from sundog.config.sections import disk_paths, sites
 from sundog.config.validation_errors import RISK, SourcePosition
 from sundog.messages import join, msg
 
-Link = Union[LanLink, SerialLink, DiskLink]
+Link = LanLink | SerialLink | DiskLink
 
 
 class SerialSpeed(Integer):
@@ -251,12 +252,12 @@ def check_redundancy(top: ParsedSection, report: ProblemCollector, lans: int) ->
         )
 
 
-def build(links: ParsedSection, top: Optional[ParsedSection] = None) -> Mapping[str, Link]:
+def build(links: ParsedSection, top: ParsedSection | None = None) -> Mapping[str, Link]:
     """Build the links from a configuration that has no errors. With `top`, disks are limited to their sites."""
     return {name: _build_link(name, link, top) for name, link in links.records()}
 
 
-def _build_link(name: str, link: ParsedSection, top: Optional[ParsedSection]) -> Link:
+def _build_link(name: str, link: ParsedSection, top: ParsedSection | None) -> Link:
     kind = str(link.value("type"))
     if kind == "disk":
         paths = disk_paths.build_attached_paths(top, name, link) if top else disk_paths.build_paths(link)
@@ -282,7 +283,7 @@ def _is_in_subnet(address: str, network: str) -> bool:
     return ipaddress.ip_address(address) in ipaddress.ip_network(network)
 
 
-def address_on(node: NodeSpec, link: LanLink) -> Optional[str]:
+def address_on(node: NodeSpec, link: LanLink) -> str | None:
     """Return the node's address in the link's network, or None if it has none."""
     return next((address for address in node.addresses if is_in_subnets(address, link.networks)), None)
 

@@ -1,7 +1,5 @@
 """The section `protection`: how a node detects and handles failures of its own host."""
 
-from typing import Optional
-
 from sundog.config.fields import AbsPath, Address, Duration, Name, Size, Word, quoted, strangers
 from sundog.config.model import Probe, Protection, Watchdog
 from sundog.config.schema_shapes import (
@@ -224,7 +222,7 @@ def _build_probe(section: ParsedSection, default: Probe) -> Probe:
     return Probe(str(section.value("action", default.action)), default.within_s if within is None else within.seconds)
 
 
-def _build_watchdog(section: ParsedSection, timeout_s: float) -> Optional[Watchdog]:
+def _build_watchdog(section: ParsedSection, timeout_s: float) -> Watchdog | None:
     if section.value("type") != "ipmi":
         return None
     period = section.value("timeout")

@@ -1,7 +1,7 @@
 """The `monitors` of groups and of the host. The keys of each type are defined in sundog/monitor/."""
 
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from typing import Mapping, Optional, Sequence
 
 from sundog._interfaces.monitor_type import MonitorType, load_monitor_type
 from sundog.config.fields import Duration, Name, ZoneName, quoted
@@ -166,12 +166,12 @@ def _with_slowest_timing(monitor: Monitor, members: Sequence[Monitor]) -> Monito
     return replace(monitor, watch=slowest.watch, tries=slowest.tries, start_wait_s=slowest.start_wait_s)
 
 
-def _build_monitor(name: str, spec: ParsedSection, target: Optional[MonitorTarget], is_ambiguous: bool) -> Monitor:
+def _build_monitor(name: str, spec: ParsedSection, target: MonitorTarget | None, is_ambiguous: bool) -> Monitor:
     """`is_ambiguous` means that the target may be a healthy neighbour of the resource that the monitor checks."""
     kind = load_monitor_type(str(spec.value("type")))
     restart_scope = str(spec.record("recovery").value("restart_scope", Monitor.restart_scope))
 
-    def seconds(key: str, of_type_s: Optional[float], usual_s: float) -> float:
+    def seconds(key: str, of_type_s: float | None, usual_s: float) -> float:
         default_s = usual_s if of_type_s is None else of_type_s
         return float(spec.value(key).seconds if key in spec else default_s)
 

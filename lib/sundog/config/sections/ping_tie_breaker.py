@@ -1,7 +1,7 @@
 """The ping tie-breaker: the shapes, validation and risks of `quorum.arbiter`, its targets, and `on_double_owner`."""
 
 import ipaddress
-from typing import Iterator, Optional
+from collections.abc import Iterator
 
 from sundog.config.fields import Address, Word
 from sundog.config.model import PingArbiter
@@ -176,7 +176,7 @@ def _floating_addresses(top: ParsedSection) -> Iterator[tuple[str, str]]:
                         continue
 
 
-def build(quorum: ParsedSection) -> Optional[PingArbiter]:
+def build(quorum: ParsedSection) -> PingArbiter | None:
     """Build the tie-breaker from a quorum section that has no errors. Return None if there is no tie-breaker."""
     if not is_configured(quorum):
         return None

@@ -1,9 +1,9 @@
 """The placement keys of groups: nodes, capacity, priority, affinity, anti-affinity, ordering, failback and start."""
 
 import re
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from graphlib import CycleError, TopologicalSorter
-from typing import Iterable, Mapping, Sequence
 
 from sundog.config import shared_pools
 from sundog.config.fields import BYTES, Field, Name, Size, Word, quoted

@@ -1,7 +1,8 @@
 """Quorum devices and the ZooKeeper ensemble: the shapes, validation and model of `quorum.holders` and `zookeeper`."""
 
 import ipaddress
-from typing import Any, Mapping
+from collections.abc import Mapping
+from typing import Any
 
 from sundog.config.fields import AbsPath, Address, Field, Name, Word, strangers
 from sundog.config.model import DiskHolder, NodeSpec, PassiveHolder, WitnessHolder, ZooKeeperHolder

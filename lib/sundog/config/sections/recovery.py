@@ -4,8 +4,8 @@ unhealthy ones.
 A resource inherits the `recovery` settings that it does not set from its group, and the group from the cluster.
 """
 
+from collections.abc import Mapping
 from dataclasses import replace
-from typing import Mapping
 
 from sundog.config.fields import AbsPath, Duration, Word
 from sundog.config.model import Steps, Watch

@@ -1,6 +1,6 @@
 """The section `scripts`: the files that are distributed with the configuration, and that commands may run."""
 
-from typing import Callable, Iterator
+from collections.abc import Callable, Iterator
 
 from sundog.config.fields import BadValue, quoted
 from sundog.config.schema_shapes import ListOf, LocatedValue, ParsedSection, ProblemCollector, Scalar, closest_match

@@ -5,8 +5,9 @@ This module has their shapes and validation, and derives the keys that nodes reg
 
 import re
 from binascii import crc32
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from typing import Any, Mapping, NamedTuple, Sequence
+from typing import Any, NamedTuple
 
 from sundog._interfaces.fence_type import load_fence_type_or_defaults
 from sundog.config.fields import AbsPath, Word, quoted

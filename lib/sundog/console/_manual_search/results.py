@@ -4,8 +4,9 @@ The manual is small enough to be scanned for each query, so there is no index of
 """
 
 import re
+from collections.abc import Sequence
 from enum import IntEnum
-from typing import NamedTuple, Sequence
+from typing import NamedTuple
 
 from sundog.console._manual_search.query import Query, parse_query, remove_japanese
 from sundog.console._manual_search.sections import Section

@@ -5,8 +5,8 @@ the event loop nor use up the threads that other requests share.
 """
 
 import asyncio
+from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
-from typing import Callable, Iterable, Optional
 
 from starlette.requests import Request
 from starlette.responses import Response
@@ -36,7 +36,7 @@ class ManualSearch:
 
     def __init__(self, read_sources: Callable[[], Iterable[tuple[str, str]]]) -> None:
         self._read_sources = read_sources
-        self._sections: Optional[list[Section]] = None
+        self._sections: list[Section] | None = None
         self._executor = ThreadPoolExecutor(max_workers=1, thread_name_prefix="manual-search")
         self._pending_count = 0
 

@@ -4,7 +4,8 @@ The source is read directly, because rendering every page would delay the first 
 """
 
 import re
-from typing import Iterator, NamedTuple
+from collections.abc import Iterator
+from typing import NamedTuple
 
 from markdown.extensions.toc import slugify, unique
 

@@ -9,8 +9,9 @@ import errno
 import os
 import socket
 import ssl
+from collections.abc import Sequence
 from ipaddress import IPv6Address, ip_address, ip_network
-from typing import Any, NamedTuple, Optional, Sequence
+from typing import Any, NamedTuple
 from urllib.parse import urlsplit
 
 from sundog.console import tls
@@ -29,7 +30,7 @@ from sundog.console.coordinator_connections import (
 from sundog.messages import msg
 from sundog.net import tls_contexts
 
-Networks = Optional[Sequence[str]]
+Networks = Sequence[str] | None
 
 
 class AddedConsole(NamedTuple):
@@ -135,7 +136,7 @@ class AddedClusters:
         unverified = tls_contexts.create_unverified_context()
         try:
             _, writer = await asyncio.wait_for(_connect(url, unverified, self._networks), CONNECT_TIMEOUT_S)
-        except (OSError, asyncio.TimeoutError) as error:
+        except (TimeoutError, OSError) as error:
             raise EndpointUnreachable(
                 msg("{url} does not respond: {error}", url=url, error=describe_error(error)),
                 msg("on that host, set 'listen' in console.yaml, and enable the console's service"),

@@ -8,8 +8,9 @@ import hashlib
 import os
 import secrets
 import time
+from collections.abc import Callable
 from contextlib import suppress
-from typing import Any, Callable, NamedTuple, Optional
+from typing import Any, NamedTuple
 
 from sundog.console.administration.state_file import StateFile, StateUnavailable
 from sundog.console.login.oidc_account_mapping import MappedLogin
@@ -50,7 +51,7 @@ class IssuedToken(NamedTuple):
     created: int
     expires: int
     used: int = 0
-    uid: Optional[int] = None
+    uid: int | None = None
 
     @property
     def owner(self) -> str:
@@ -106,7 +107,7 @@ class IssuedTokens:
         self._file.check()
         return [token for token in self._file.records if time.time() < token.expires + _KEEP_EXPIRED_S]
 
-    def find(self, secret: str) -> Optional[IssuedToken]:
+    def find(self, secret: str) -> IssuedToken | None:
         digest = _hash(secret)
         return next((token for token in self._file.records if token.digest == digest), None)
 

@@ -2,7 +2,8 @@
 
 import json
 import os
-from typing import Any, Callable, Generic, Iterable, Mapping, Optional, TypeVar
+from collections.abc import Callable, Iterable, Mapping
+from typing import Any
 
 from sundog.atomic_files import write_atomically
 from sundog.config.install import write_failure_hint
@@ -10,19 +11,17 @@ from sundog.console.service_remedies import restart_command
 from sundog.errors import SundogError
 from sundog.messages import msg, strerror
 
-T = TypeVar("T")
-
 
 class StateUnavailable(SundogError):
     """The file cannot be read or written."""
 
 
-class StateFile(Generic[T]):
+class StateFile[T]:
     """`records` are the file's contents. A damaged file counts as empty, and is never overwritten."""
 
     def __init__(self, path: str, parse: Callable[[Any], T]) -> None:
         self._path = path
-        self._damage: Optional[str] = None
+        self._damage: str | None = None
         self.records: list[T] = []
         try:
             with open(path, "rb") as file:

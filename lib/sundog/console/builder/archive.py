@@ -3,7 +3,7 @@
 import io
 import tarfile
 import time
-from typing import Mapping
+from collections.abc import Mapping
 
 from sundog.config.fields import quoted
 from sundog.config.install import FILE, file_mode, path_inside

@@ -9,8 +9,9 @@ A conflict is a field or a range of lines that both sides have changed different
 """
 
 import re
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
-from typing import Any, Callable, Iterator, NamedTuple, Optional, Sequence
+from typing import Any, NamedTuple
 
 from yaml.nodes import MappingNode, Node, ScalarNode
 
@@ -28,7 +29,7 @@ _FEW_CHANGES = 10
 #: `file`, `path`, and the values `mine` and `theirs`; None if that side has removed the entry.
 Conflict = dict[str, Any]
 #: Takes the path and both values of a conflict. Returns the side to keep, or None if there is no choice yet.
-Decide = Callable[[Sequence[Step], Any, Any], Optional[str]]
+Decide = Callable[[Sequence[Step], Any, Any], str | None]
 #: Takes the lines of the base and of both sides where they conflict, and returns the lines of the result.
 Resolve = Callable[[list[str], list[str], list[str]], list[str]]
 
@@ -59,7 +60,7 @@ def merge(base: Draft, mine: Draft, theirs: Draft, choices: Sequence[Conflict] =
     files = {}
     for name in {**mine, **theirs}:
 
-        def decide(path: Sequence[Step], my: Any, their: Any, name: str = name) -> Optional[str]:
+        def decide(path: Sequence[Step], my: Any, their: Any, name: str = name) -> str | None:
             conflict = {"file": name, "path": list(path), MINE: my, THEIRS: their}
             for side in (MINE, THEIRS):
                 if {**conflict, "keep": side} in choices:
@@ -78,7 +79,7 @@ def merge(base: Draft, mine: Draft, theirs: Draft, choices: Sequence[Conflict] =
     return Merged(files, undecided)
 
 
-def _read_mapping(text: str) -> Optional[dict[str, Any]]:
+def _read_mapping(text: str) -> dict[str, Any] | None:
     """Return the values of a YAML mapping, or None if the text is something else or repeats a key."""
     try:
         root = parse_root(text)
@@ -181,7 +182,7 @@ def _find_changes(path: tuple[Step, ...], old: Any, new: Any) -> Iterator[Change
 def _find_comments(text: str) -> Iterator[tuple[str, list[Step]]]:
     """Yield each comment, and the path of the entry that it follows on its line or that begins below it."""
     root = parse_root(text)
-    before: Optional[Node] = None
+    before: Node | None = None
     for after in [*_scalars(root), None]:
         gap = text[before.end_mark.index if before else 0 : after.start_mark.index if after else len(text)]
         for match in re.finditer("#.*", gap):
@@ -254,7 +255,7 @@ def _find_hunks(base: list[str], edited: list[str], mine: bool) -> list[Hunk]:
     ]
 
 
-def _apply_hunks(base: list[str], begin: int, end: int, changes: Sequence[Hunk]) -> Optional[list[str]]:
+def _apply_hunks(base: list[str], begin: int, end: int, changes: Sequence[Hunk]) -> list[str] | None:
     """Return the lines of `base` from `begin` to `end` with the changes applied, or None if there are no changes."""
     lines = base[begin:end]
     for change in reversed(changes):

@@ -1,7 +1,8 @@
 """The web API's routes for the configuration builder. The browser sends the draft; no cluster is contacted."""
 
 import base64
-from typing import Any, Callable, Mapping
+from collections.abc import Callable, Mapping
+from typing import Any
 
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request

@@ -13,7 +13,7 @@ import secrets
 import socket
 from contextlib import suppress
 from pathlib import Path
-from typing import Any, Optional
+from typing import Any
 
 import uvicorn
 from starlette.applications import Starlette
@@ -89,7 +89,7 @@ def listen(port: int) -> socket.socket:
 class BuilderServer(uvicorn.Server):
     """Serves the builder on `listener`. `files` is the configuration that the page opens, or None for an example."""
 
-    def __init__(self, listener: socket.socket, files: Optional[drafts.Draft] = None) -> None:
+    def __init__(self, listener: socket.socket, files: drafts.Draft | None = None) -> None:
         token = secrets.token_urlsafe(24)
         self.url = f"http://{ADDRESS}:{listener.getsockname()[1]}/{token}/"
         self._listener = listener
@@ -112,7 +112,7 @@ class BuilderServer(uvicorn.Server):
         asyncio.run(self.serve([self._listener]))
 
 
-def _create_application(token: str, files: Optional[drafts.Draft]) -> Starlette:
+def _create_application(token: str, files: drafts.Draft | None) -> Starlette:
     async def show_files(request: Request) -> Response:
         return json_response({"ok": True, "files": files})
 

@@ -5,7 +5,7 @@ import os
 import pwd
 import sys
 import time
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 SHADOW = "/etc/shadow"
 #: The user ID of a name that has no account on this host. It may still have one in a cluster.
@@ -29,7 +29,7 @@ class AccountState(NamedTuple):
     is_locked: bool = False
     lacks_password: bool = False
 
-    def admits(self, bound_uid: Optional[int], has_used_password: bool) -> bool:
+    def admits(self, bound_uid: int | None, has_used_password: bool) -> bool:
         """Return whether a session or token may act for this account. It was made for `bound_uid`, if that is known."""
         is_locked = self.is_locked or (self.lacks_password and has_used_password)
         return bound_uid in (None, self.uid) and not is_locked

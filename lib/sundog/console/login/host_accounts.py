@@ -3,7 +3,7 @@
 import asyncio
 import pwd
 import time
-from typing import Awaitable, Callable
+from collections.abc import Awaitable, Callable
 
 from sundog import platforms
 from sundog.console.login.account_state import AccountState
@@ -38,8 +38,8 @@ class HostAccounts:
 
     def __init__(self, read_account: AccountReader) -> None:
         self._read_account = read_account
-        self._states: dict[str, tuple[float, "asyncio.Future[AccountState]"]] = {}
-        self._lookups: dict[str, tuple[float, "asyncio.Future[list[str]]"]] = {}
+        self._states: dict[str, tuple[float, asyncio.Future[AccountState]]] = {}
+        self._lookups: dict[str, tuple[float, asyncio.Future[list[str]]]] = {}
 
     async def read_state(self, user: str, is_fresh: bool = False) -> AccountState:
         """Return the account's user ID and lock. Raise `SundogError` if they cannot be read."""

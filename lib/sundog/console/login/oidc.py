@@ -9,7 +9,8 @@ import hashlib
 import http.client
 import json
 import time
-from typing import Any, Mapping, Optional
+from collections.abc import Mapping
+from typing import Any
 from urllib.parse import quote_plus, urlencode, urlsplit
 
 from sundog.console.login import oidc_account_mapping
@@ -162,7 +163,7 @@ class OidcClient:
             raise SundogError(msg("{issuer} names no {name} endpoint with HTTPS", issuer=issuer, name=name))
         return url
 
-    def _fetch(self, url: str, headers: Mapping[str, str], form: Optional[str] = None) -> dict[str, Any]:
+    def _fetch(self, url: str, headers: Mapping[str, str], form: str | None = None) -> dict[str, Any]:
         """Send a request, and return its JSON response.
 
         Redirects are not followed: they would send the secret elsewhere.

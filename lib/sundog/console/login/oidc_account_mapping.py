@@ -1,6 +1,7 @@
 """Maps the claims of an OpenID Connect provider to an account on the clusters' hosts, or to rights."""
 
-from typing import Any, Iterable, Mapping, NamedTuple, Optional
+from collections.abc import Iterable, Mapping
+from typing import Any, NamedTuple
 
 from sundog.console.settings import OidcProvider
 from sundog.control.rights import CONSOLE_USER, LEVELS, Rights
@@ -52,7 +53,7 @@ def choose_account(provider: OidcProvider, claims: Claims) -> MappedLogin:
     return MappedLogin(CONSOLE_USER, person, granted)
 
 
-def granted_rights(provider: OidcProvider, memberships: Iterable[str], cluster: Optional[str]) -> Rights:
+def granted_rights(provider: OidcProvider, memberships: Iterable[str], cluster: str | None) -> Rights:
     """Return the sum of the rights that these groups have in a cluster, or with None, in all clusters alike."""
     grants = [provider.rights[group] for group in memberships if group in provider.rights]
     grants = [grant for grant in grants if not grant.clusters or cluster in grant.clusters]
@@ -85,13 +86,13 @@ def _trusted_name(provider: OidcProvider, claims: Claims) -> str:
     return name.lower() if name.isascii() else name
 
 
-def _own_account(provider: OidcProvider, name: str) -> Optional[str]:
+def _own_account(provider: OidcProvider, name: str) -> str | None:
     if provider.claim == "email":
         return {address.lower(): account for address, account in provider.users.items()}.get(name)
     return provider.users.get(name)
 
 
-def _memberships(provider: OidcProvider, claims: Claims) -> Optional[list[Any]]:
+def _memberships(provider: OidcProvider, claims: Claims) -> list[Any] | None:
     """Return the user's groups, or None if the claim is missing.
 
     Dots select a nested claim, such as Keycloak's roles.

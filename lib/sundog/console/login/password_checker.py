@@ -89,7 +89,7 @@ class PasswordChecker:
             with closing(writer):
                 writer.write(encode_line(request))
                 return json.loads(await asyncio.wait_for(reader.readline(), CHECK_TIMEOUT_S))
-        except (OSError, ValueError, asyncio.TimeoutError):
+        except (TimeoutError, OSError, ValueError):
             raise SundogError(
                 msg("PAM did not respond"),
                 msg(

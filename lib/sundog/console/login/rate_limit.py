@@ -2,7 +2,8 @@
 
 import ipaddress
 import time
-from typing import Callable, NamedTuple
+from collections.abc import Callable
+from typing import NamedTuple
 
 WINDOW_S = 300.0
 #: With these limits, a single address cannot lock a user out at other addresses.

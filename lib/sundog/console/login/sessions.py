@@ -3,8 +3,8 @@
 import re
 import secrets
 import time
+from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Callable, Optional
 
 from sundog.console.coordinator_connections import PORT
 from sundog.control.operation_table import CONFIGURE
@@ -41,7 +41,7 @@ class Session:
     token_id: str = ""
     limit: str = CONFIGURE
     #: The user ID that the account had at the login. A token of console.yaml has none.
-    uid: Optional[int] = None
+    uid: int | None = None
 
     @property
     def name(self) -> str:
@@ -56,9 +56,7 @@ class Sessions:
         self._clock = clock
         self.open: dict[str, Session] = {}
 
-    def begin(
-        self, user: str, person: str = "", memberships: tuple[str, ...] = (), uid: Optional[int] = None
-    ) -> Session:
+    def begin(self, user: str, person: str = "", memberships: tuple[str, ...] = (), uid: int | None = None) -> Session:
         self.open = {key: other for key, other in self.open.items() if self.is_valid(other)}
         own = [other for other in self.open.values() if (other.user, other.person) == (user, person)]
         if len(own) >= MAX_SESSIONS_PER_USER:
@@ -76,7 +74,7 @@ class Sessions:
         self.open[session.key] = session
         return session
 
-    def find(self, key: str) -> Optional[Session]:
+    def find(self, key: str) -> Session | None:
         session = self.open.get(key)
         return session if session is not None and self.is_valid(session) else None
 

@@ -1,7 +1,8 @@
 """The procedures that the console offers: their fields, and the presentation of their plans."""
 
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
-from typing import Callable, Collection, Iterable, Mapping, NamedTuple, Optional, Sequence
+from typing import NamedTuple
 
 from sundog import runtime
 from sundog.console.tasks.replies import TaskPlan
@@ -32,7 +33,7 @@ class Proposal(NamedTuple):
 
     plan: TaskPlan
     carry_out: Callable[[ProcedureSession], str]
-    refusal: Optional[Failed] = None
+    refusal: Failed | None = None
 
 
 class ProcedureOffer(NamedTuple):

@@ -1,6 +1,6 @@
 """The replies of the routes for tasks."""
 
-from typing import Annotated, Optional, TypedDict
+from typing import Annotated, TypedDict
 
 from sundog.control.replies.common import ErrorReply, Reply
 from sundog.json_types import Plain
@@ -32,15 +32,15 @@ class TaskSummary(TypedDict):
     fields: Annotated[Plain, "The other fields of the request, with their defaults."]
     user: Annotated[str, "The user who created it."]
     state: Annotated[str, "`planning`, `planned`, `expired`, `running`, `done` or `failed`."]
-    started: Annotated[Optional[float], "The time of the confirmation, in seconds since 1970; null before it."]
+    started: Annotated[float | None, "The time of the confirmation, in seconds since 1970; null before it."]
     text: Annotated[str, "The result, once it is done."]
-    failure: Annotated[Optional[ErrorReply], "The error, if it has failed or expired."]
+    failure: Annotated[ErrorReply | None, "The error, if it has failed or expired."]
 
 
 class TaskDetails(TaskSummary):
     """A task."""
 
-    plan: Annotated[Optional[TaskPlan], "Null until it is made. It never changes."]
+    plan: Annotated[TaskPlan | None, "Null until it is made. It never changes."]
     steps: Annotated[list[TaskStep], "The last 1000 steps of the planning or, after the confirmation, of the run."]
 
 

@@ -3,7 +3,8 @@
 import asyncio
 import concurrent.futures
 import time
-from typing import Any, Callable, Coroutine, Optional
+from collections.abc import Callable, Coroutine
+from typing import Any
 
 from sundog.control.client import Control, Refused, ReplyStream
 from sundog.json_types import Answer
@@ -58,7 +59,7 @@ class _ForwardedReply(ReplyStream):
     def __init__(self, reply: "concurrent.futures.Future[Answer]") -> None:
         self._reply = reply
 
-    def next(self, within_s: Optional[float]) -> Optional[Answer]:
+    def next(self, within_s: float | None) -> Answer | None:
         try:
             answer = self._reply.result(within_s)
         except concurrent.futures.TimeoutError:
@@ -77,7 +78,7 @@ class _PolledStatus(ReplyStream):
     def __init__(self, control: Control) -> None:
         self._control = control
 
-    def next(self, within_s: Optional[float]) -> Optional[Answer]:
+    def next(self, within_s: float | None) -> Answer | None:
         time.sleep(min(_WATCH_INTERVAL_S, within_s or _WATCH_INTERVAL_S))
         return {"status": self._control.status()}
 

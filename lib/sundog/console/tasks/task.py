@@ -7,9 +7,10 @@ import threading
 import time
 import traceback
 from collections import deque
+from collections.abc import Callable
 from contextlib import suppress
 from itertools import takewhile
-from typing import Any, Callable, Optional, TypeVar, cast
+from typing import Any, TypeVar, cast
 
 from sundog.console.login.sessions import Session
 from sundog.console.service_remedies import log_command
@@ -46,11 +47,11 @@ class ConsoleTask:
         self.creator = creator
         self.group = str(fields.get("group", ""))  # empty if it concerns the whole cluster
         self.state = PLANNING
-        self.started: Optional[float] = None
+        self.started: float | None = None
         self.text = ""
-        self.failure: Optional[SundogError] = None
-        self._proposal: Optional[Proposal] = None
-        self._steps: "deque[TaskStep]" = deque(maxlen=_MAX_STEPS)
+        self.failure: SundogError | None = None
+        self._proposal: Proposal | None = None
+        self._steps: deque[TaskStep] = deque(maxlen=_MAX_STEPS)
 
     @property
     def is_busy(self) -> bool:

@@ -1,6 +1,6 @@
 """Replies about the patching of the operating system."""
 
-from typing import Annotated, NotRequired, Optional, TypedDict
+from typing import Annotated, NotRequired, TypedDict
 
 from sundog.control.replies.common import Reply
 
@@ -37,7 +37,7 @@ class PatchSwitchover(TypedDict):
     source: Annotated[str, "The node that it leaves."]
     target: Annotated[str, "Its next node."]
     is_failback: Annotated[bool, "True if it follows the run, and false if it is part of the drain of `source`."]
-    away_s: Annotated[Optional[float], "The expected downtime in seconds."]
+    away_s: Annotated[float | None, "The expected downtime in seconds."]
     outage: NotRequired[Annotated[str, "The serving applications that would not start on the target, and why."]]
     zone_faults: NotRequired[Annotated[str, "The non-critical zones that would start on no node, and why."]]
 
@@ -46,7 +46,7 @@ class PatchRestart(TypedDict):
     """A resource that restarts at the end of a patch run, if it has updates."""
 
     resource: Annotated[str, "The resource, as GROUP.NAME."]
-    away_s: Annotated[Optional[float], "The expected downtime in seconds, without the time of the update."]
+    away_s: Annotated[float | None, "The expected downtime in seconds, without the time of the update."]
 
 
 class UnreadyNode(TypedDict):

@@ -1,6 +1,6 @@
 """Replies about one zone."""
 
-from typing import Annotated, NotRequired, Optional, TypedDict
+from typing import Annotated, NotRequired, TypedDict
 
 from sundog.control.replies.common import Reply
 
@@ -11,9 +11,9 @@ class CounterSample(TypedDict):
     zone_id: Annotated[int, "The zone's ID. The counters begin again when it or the node changes."]
     clock_s: Annotated[float, "The time of the measurement, by the host's monotonic clock."]
     cpu_s: Annotated[float, "The processor time that the zone has used since its boot."]
-    cpu_cap: Annotated[Optional[float], "The cap, in processors; null without one."]
-    memory_bytes: Annotated[Optional[int], "The resident memory; null if the kernel does not count it."]
-    memory_cap_bytes: Annotated[Optional[int], "The cap on that; null without one."]
+    cpu_cap: Annotated[float | None, "The cap, in processors; null without one."]
+    memory_bytes: Annotated[int | None, "The resident memory; null if the kernel does not count it."]
+    memory_cap_bytes: Annotated[int | None, "The cap on that; null without one."]
 
 
 class SpaceSample(TypedDict):
@@ -21,13 +21,13 @@ class SpaceSample(TypedDict):
 
     used_bytes: Annotated[int, "The property `used`."]
     available_bytes: Annotated[int, "The property `available`."]
-    quota_bytes: Annotated[Optional[int], "The property `quota`; null without one."]
+    quota_bytes: Annotated[int | None, "The property `quota`; null without one."]
 
 
 class ZoneUsageReply(Reply):
     """What a zone uses now."""
 
-    node: Annotated[Optional[str], "The owner; null unless the group is online."]
+    node: Annotated[str | None, "The owner; null unless the group is online."]
     time: Annotated[float, "The time of the reply, in seconds since 1970."]
     errors: Annotated[list[str], "A sentence for each measurement that has failed."]
     counters: NotRequired[Annotated[CounterSample, "Absent if the zone is not up, or the kernel has no counters."]]
@@ -57,7 +57,7 @@ class ZoneIncident(TypedDict):
     asked: Annotated[bool, "True for planned work that succeeded."]
     was: Annotated[str, "The zone's node before; may be empty."]
     node: Annotated[str, "Its node afterwards; may be empty."]
-    away_s: Annotated[Optional[float], "Its downtime; null if unknown."]
+    away_s: Annotated[float | None, "Its downtime; null if unknown."]
     at_least: Annotated[bool, "True if the downtime is a lower bound."]
     cause: Annotated[str, "The cause, for people."]
 

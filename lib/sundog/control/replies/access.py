@@ -1,6 +1,6 @@
 """Replies about rights and secrets."""
 
-from typing import Annotated, NotRequired, Optional, TypedDict
+from typing import Annotated, NotRequired, TypedDict
 
 from sundog.control.replies.common import ChangedReply, Reply
 
@@ -28,7 +28,7 @@ class RightsReply(Reply):
 class NodeRights(TypedDict):
     """A user's rights on one node."""
 
-    rights: Annotated[Optional[UserRights], "The rights; null with `error` or `pending`."]
+    rights: Annotated[UserRights | None, "The rights; null with `error` or `pending`."]
     error: Annotated[str, "The error; empty otherwise."]
     pending: NotRequired[Annotated[str, "Only if the node is down or lacks the user, and follows later: why."]]
 

@@ -1,6 +1,6 @@
 """Replies about alerts, and about the events of linked clusters."""
 
-from typing import Annotated, NotRequired, Optional, TypedDict
+from typing import Annotated, NotRequired, TypedDict
 
 from sundog.control.replies.common import ChangedReply, Reply
 
@@ -16,7 +16,7 @@ class AlertRow(TypedDict):
     held: Annotated[int, "How many of them are held back by a rate limit, or until a group serves."]
     awaits: NotRequired[Annotated[list[str], "The groups that must serve before a recovery is sent."]]
     trouble: Annotated[str, "The last delivery error; empty if there is none."]
-    ping_s: Annotated[Optional[float], "The interval of its sign of life; null without one."]
+    ping_s: Annotated[float | None, "The interval of its sign of life; null without one."]
     keys: Annotated[list[str], "The IDs of the undelivered messages."]
 
 

@@ -1,6 +1,6 @@
 """Replies about the availability of groups."""
 
-from typing import Annotated, NotRequired, Optional, TypedDict
+from typing import Annotated, NotRequired, TypedDict
 
 from sundog.control.replies.common import Reply
 
@@ -37,7 +37,7 @@ class PeriodFigures(DowntimeFigures):
     """The availability of a group or an application."""
 
     since: Annotated[float, "The start of the period, in seconds since 1970: `days` ago, or its first record."]
-    percent: Annotated[Optional[float], "The share of the period without downtime; null if only a bound is known."]
+    percent: Annotated[float | None, "The share of the period without downtime; null if only a bound is known."]
     percent_at_most: NotRequired[Annotated[float, "The same as `percent`, or its upper bound if that is null."]]
 
 
@@ -54,7 +54,7 @@ class GroupAvailability(ApplicationFigures):
     applications: NotRequired[
         Annotated[dict[str, ApplicationFigures], "Its independent applications by name; absent unless it has several."]
     ]
-    standbys: Annotated[Optional[GroupStandbys], "Null if no leader of this version has replied."]
+    standbys: Annotated[GroupStandbys | None, "Null if no leader of this version has replied."]
 
 
 class AvailabilityReply(Reply):
@@ -63,6 +63,4 @@ class AvailabilityReply(Reply):
     until: Annotated[float, "The end of the period, in seconds since 1970."]
     groups: Annotated[list[GroupAvailability], "The groups."]
     skipped: Annotated[list[str], "A message for a gap in the history, and one for each damaged file."]
-    incomplete_since: NotRequired[
-        Annotated[Optional[str], "The time after which records are missing, in UTC, or null."]
-    ]
+    incomplete_since: NotRequired[Annotated[str | None, "The time after which records are missing, in UTC, or null."]]

@@ -1,6 +1,6 @@
 """Replies and parts of replies that several subjects share."""
 
-from typing import Annotated, Literal, NotRequired, Optional, TypedDict
+from typing import Annotated, Literal, NotRequired, TypedDict
 
 from sundog.json_types import Plain
 
@@ -67,7 +67,7 @@ class CheckStatus(TypedDict):
     state: Annotated[str, "`good`, `bad`, `unknown`, `waiting` (no result yet) or `off` (not checked on this node)."]
     said: Annotated[str, "The output of the last health check."]
     for_s: Annotated[float, "Seconds in this state."]
-    age_s: NotRequired[Annotated[Optional[float], "Seconds since the last completed check; null before the first."]]
+    age_s: NotRequired[Annotated[float | None, "Seconds since the last completed check; null before the first."]]
     warning: NotRequired[Annotated[str, "A warning that causes no recovery action."]]
     warning_code: NotRequired[Annotated[str, "The kind of the warning, such as `pool-filling`, if it has one."]]
     unverified: NotRequired[Annotated[bool, "True for a new monitor that has had no good result yet."]]
@@ -90,7 +90,7 @@ class LayoutFailure(TypedDict):
     """A node that cannot set up SMF instances."""
 
     node: Annotated[str, "The node."]
-    group: Annotated[Optional[str], "The group; null if the node cannot apply the configuration at all."]
+    group: Annotated[str | None, "The group; null if the node cannot apply the configuration at all."]
     cause: Annotated[str, "The reason, for people."]
 
 

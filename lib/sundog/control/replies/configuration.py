@@ -1,6 +1,6 @@
 """Replies about the configuration and its versions."""
 
-from typing import Annotated, NotRequired, Optional, TypedDict
+from typing import Annotated, NotRequired, TypedDict
 
 from sundog.control.replies.common import LayoutFailure, Reply, TextReply
 from sundog.control.replies.forecasts import ReadinessFinding
@@ -18,7 +18,7 @@ class AutomaticRollback(TypedDict):
 class ApplyReply(TextReply):
     """The result of applying a configuration."""
 
-    version: Annotated[Optional[int], "The version that is active now."]
+    version: Annotated[int | None, "The version that is active now."]
     leaving: NotRequired[
         Annotated[
             dict[str, str],
@@ -28,7 +28,7 @@ class ApplyReply(TextReply):
     failed: NotRequired[Annotated[dict[str, str], "The reason for each group that failed."]]
     layout_failures: NotRequired[Annotated[list[LayoutFailure], "Nodes that cannot set up SMF instances."]]
     unverified: NotRequired[Annotated[dict[str, str], "The reason for each group that could not be verified."]]
-    rolled_back: NotRequired[Annotated[Optional[AutomaticRollback], "The automatic rollback; null if there was none."]]
+    rolled_back: NotRequired[Annotated[AutomaticRollback | None, "The automatic rollback; null if there was none."]]
     not_rolled_back: NotRequired[Annotated[str, "The reason why the automatic rollback failed."]]
     output: NotRequired[Annotated[dict[str, list[MethodLog]], "The last log lines of up to five groups that failed."]]
     stopped: NotRequired[Annotated[list[str], "After a rollback: the resources that it has stopped or restarted."]]
@@ -127,10 +127,10 @@ class GroupImpact(TypedDict):
 
     group: Annotated[str, "The group."]
     action: Annotated[str, "`stop`, `restart`, `move`, `extend`, `start` or `keep`."]
-    node: Annotated[Optional[str], "The present owner."]
-    to: Annotated[Optional[str], "The owner afterwards."]
+    node: Annotated[str | None, "The present owner."]
+    to: Annotated[str | None, "The owner afterwards."]
     why: Annotated[str, "The reason."]
-    seconds: Annotated[Optional[float], "The expected duration, from earlier ones."]
+    seconds: Annotated[float | None, "The expected duration, from earlier ones."]
     stops: Annotated[list[str], "The resources that a restart stops."]
     starts: Annotated[list[str], "The resources that a restart starts."]
     keeps: Annotated[list[str], "The resources that keep running meanwhile."]
@@ -149,7 +149,7 @@ class ConfigurationDiff(TypedDict):
     nodes_removed: Annotated[list[str], "The nodes that are removed."]
     interrupts: Annotated[bool, "True if a running group would be interrupted."]
     next_boot: Annotated[list[str], "The zones, as GROUP.RESOURCE, whose restart `--next-boot` would avoid."]
-    refusal: Annotated[Optional[str], "The reason why `apply` would refuse the change; null otherwise."]
+    refusal: Annotated[str | None, "The reason why `apply` would refuse the change; null otherwise."]
     needs_consent: NotRequired[Annotated[bool, "Whether `accept_outage` would end the refusal."]]
     hosts: Annotated[dict[str, ConfigurationCheck], "The check of each node; empty if none was made."]
     kept_running: NotRequired[Annotated[list[str], "The removed resources that would keep running."]]
@@ -187,6 +187,6 @@ class VersionsReply(Reply):
     """The configuration history."""
 
     version: Annotated[int, "The active version."]
-    here: Annotated[Optional[int], "The version on this node; null until the node has the active one."]
+    here: Annotated[int | None, "The version on this node; null until the node has the active one."]
     previous: NotRequired[Annotated[int, "The version that a rollback restores, if the request asked for it."]]
     versions: Annotated[list[VersionRow], "The versions that are kept, the oldest first."]

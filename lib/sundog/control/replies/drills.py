@@ -1,6 +1,6 @@
 """Replies about drills."""
 
-from typing import Annotated, Optional, TypedDict
+from typing import Annotated, TypedDict
 
 from sundog.control.replies.common import Reply
 
@@ -25,7 +25,7 @@ class DrillReply(Reply):
     text: Annotated[str, "The reason for the outcome, for people."]
     seconds: Annotated[float, "The duration so far."]
     steps: Annotated[list[DrillStepInfo], "The finished steps, in order."]
-    current: Annotated[Optional[DrillStepInfo], "The step that is running; null if none."]
+    current: Annotated[DrillStepInfo | None, "The step that is running; null if none."]
 
 
 class DrillResultInfo(TypedDict):
@@ -42,4 +42,4 @@ class NodeDrillInfo(TypedDict):
     """The drills of a group on one node."""
 
     running: Annotated[bool, "True if a drill is running."]
-    last: Annotated[Optional[DrillResultInfo], "The last drill that was not aborted; null if none."]
+    last: Annotated[DrillResultInfo | None, "The last drill that was not aborted; null if none."]

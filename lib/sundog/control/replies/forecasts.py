@@ -1,6 +1,6 @@
 """Replies of operations that look ahead and change nothing."""
 
-from typing import Annotated, NotRequired, Optional, TypedDict
+from typing import Annotated, NotRequired, TypedDict
 
 from sundog.control.replies.common import Reply
 from sundog.json_types import Plain
@@ -44,7 +44,7 @@ class SimulatedQuorum(TypedDict):
 
 _SimulatedGroupEnds = TypedDict(
     "_SimulatedGroupEnds",
-    {"from": Annotated[Optional[str], "The owner before."], "to": Annotated[Optional[str], "The owner afterwards."]},
+    {"from": Annotated[str | None, "The owner before."], "to": Annotated[str | None, "The owner afterwards."]},
 )
 
 
@@ -107,7 +107,7 @@ class BalanceReply(Reply):
 
 _GroupChangeEnds = TypedDict(
     "_GroupChangeEnds",
-    {"from": Annotated[Optional[str], "The present owner."], "to": Annotated[Optional[str], "The owner afterwards."]},
+    {"from": Annotated[str | None, "The present owner."], "to": Annotated[str | None, "The owner afterwards."]},
 )
 
 
@@ -124,12 +124,12 @@ class GroupChange(_GroupChangeEnds):
     """The effect of a request or a drain on one group."""
 
     group: Annotated[str, "The group."]
-    refusal: Annotated[Optional[str], "The reason why the group would not move or start; null otherwise."]
+    refusal: Annotated[str | None, "The reason why the group would not move or start; null otherwise."]
     stops: Annotated[list[str], "The resources that would stop, in order."]
     starts: Annotated[list[str], "The resources that would start, in order."]
-    stop_s: Annotated[Optional[float], "The expected seconds for the stop, from earlier ones."]
-    start_s: Annotated[Optional[float], "The expected seconds for the start, from earlier ones."]
-    away_s: Annotated[Optional[float], "The expected downtime in seconds."]
+    stop_s: Annotated[float | None, "The expected seconds for the stop, from earlier ones."]
+    start_s: Annotated[float | None, "The expected seconds for the start, from earlier ones."]
+    away_s: Annotated[float | None, "The expected downtime in seconds."]
     samples: Annotated[int, "The number of earlier starts behind these figures."]
     obstacles: Annotated[list[str], "The processes that could block the stop."]
     warnings: NotRequired[Annotated[list[str], "The findings that put the next start at risk, but block nothing."]]
@@ -216,9 +216,9 @@ class RehearsedGroup(TypedDict):
     runs: Annotated[bool, "True if the group ran in the simulation."]
     outages: Annotated[int, "The number of its outages."]
     measured: Annotated[bool, "True if its start time comes from real starts."]
-    expected_s: Annotated[Optional[float], "The mean downtime after a single fault."]
-    worst_s: Annotated[Optional[float], "The longest downtime."]
-    worst_fault: Annotated[Optional[str], "The fault behind the longest downtime."]
+    expected_s: Annotated[float | None, "The mean downtime after a single fault."]
+    worst_s: Annotated[float | None, "The longest downtime."]
+    worst_fault: Annotated[str | None, "The fault behind the longest downtime."]
 
 
 class RehearsalSummary(TypedDict):

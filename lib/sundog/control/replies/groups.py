@@ -1,6 +1,6 @@
 """Replies about single groups and their resources."""
 
-from typing import Annotated, NotRequired, Optional, TypedDict
+from typing import Annotated, NotRequired, TypedDict
 
 from sundog.control.replies.availability import GroupStandbys, PeriodFigures
 from sundog.control.replies.common import CheckStatus, MonitorStatus, Reply, StateCause, TextReply, UnsupportedOperation
@@ -11,9 +11,9 @@ from sundog.control.replies.replicas import CopyHistoryInfo, ReplicaInfo
 class GroupTimes(TypedDict):
     """The timestamps of a group's state."""
 
-    since_s: Annotated[Optional[float], "Seconds in this state; null if unknown."]
-    since: Annotated[Optional[str], "The time at which this state began, in UTC."]
-    why_since: Annotated[Optional[str], "The time since which `why` has applied, in UTC."]
+    since_s: Annotated[float | None, "Seconds in this state; null if unknown."]
+    since: Annotated[str | None, "The time at which this state began, in UTC."]
+    why_since: Annotated[str | None, "The time since which `why` has applied, in UTC."]
     earlier: NotRequired[Annotated[bool, "True if the state may have begun before `since`."]]
     why_earlier: NotRequired[Annotated[bool, "True if the reason may have applied before `why_since`."]]
 
@@ -66,8 +66,8 @@ class LastKnownService(TypedDict):
 
     state: Annotated[str, "The state then."]
     label: Annotated[str, "Its label."]
-    node: Annotated[Optional[str], "The owner then; null if the group was offline."]
-    time: Annotated[Optional[str], "The time of the last evidence, in UTC; null if this node has no record."]
+    node: Annotated[str | None, "The owner then; null if the group was offline."]
+    time: Annotated[str | None, "The time of the last evidence, in UTC; null if this node has no record."]
 
 
 class ServiceStatus(TypedDict):
@@ -106,9 +106,9 @@ class ApplicationStatus(ServiceStatus):
     """The state of one of the independent applications of a group, such as a zone."""
 
     type: Annotated[str, "The type of its main resource, whose name it has."]
-    node: Annotated[Optional[str], "The owner of its group; null while the group is offline."]
+    node: Annotated[str | None, "The owner of its group; null while the group is offline."]
     resources: Annotated[list[str], "Its resources, and all that they need."]
-    availability: Annotated[Optional[RecentAvailability], "Null until this coordinator has read the history."]
+    availability: Annotated[RecentAvailability | None, "Null until this coordinator has read the history."]
 
 
 class GroupService(TypedDict):
@@ -121,7 +121,7 @@ class GroupPlacement(GroupTimes, GroupProgress, GroupStalePools, GroupService):
     """The state and owner of a group."""
 
     state: Annotated[str, "The state in the ledger: `offline`, `starting`, `online`, `stopping` or `stop-failed`."]
-    owner: Annotated[Optional[str], "The node that the ledger assigns the group to, or null."]
+    owner: Annotated[str | None, "The node that the ledger assigns the group to, or null."]
     why: Annotated[str, "The reason for the state, for people."]
     cause: Annotated[StateCause, "The reason for the state, for programs."]
     waits_for_groups: Annotated[list[str], "Groups that must start or stop first."]
@@ -163,7 +163,7 @@ class ZoneFacts(TypedDict):
     zone: Annotated[str, "The zone's name."]
     brand: Annotated[str, "Its brand; empty if its file leaves that to the host."]
     addresses: Annotated[list[str], "The numeric addresses in its file, and its floating addresses."]
-    memory_bytes: Annotated[Optional[int], "A virtual machine's RAM, or the cap on physical memory; null if unset."]
+    memory_bytes: Annotated[int | None, "A virtual machine's RAM, or the cap on physical memory; null if unset."]
 
 
 class GroupExtras(TypedDict):
@@ -218,7 +218,7 @@ class GroupStatus(GroupPlacement, GroupExtras):
     failures: Annotated[list[GroupFailure], "Failures that have not been cleared."]
     untrusted_probes: Annotated[list[str], "Resources whose probe reports them active where they are stopped."]
     resources: Annotated[dict[str, str], "The SMF state of each resource, or `unknown`; under Pacemaker also `failed`."]
-    serving: Annotated[Optional[bool], "Whether the group serves its users; null if unverified or unknown."]
+    serving: Annotated[bool | None, "Whether the group serves its users; null if unverified or unknown."]
 
 
 class CandidateNode(TypedDict):
@@ -263,7 +263,7 @@ class GroupExplanation(GroupPlacement, ExplanationExtras):
     """The placement of a group, as the leader sees it."""
 
     group: Annotated[str, "The group."]
-    seen_by: Annotated[Optional[str], "The leader; null if none replied, so that this is the node's own view."]
+    seen_by: Annotated[str | None, "The leader; null if none replied, so that this is the node's own view."]
     waits: Annotated[str, "The votes that a cluster without a leader waits for; empty otherwise."]
     todo: NotRequired[Annotated[list[str], "After a failure or without quorum: the next steps, as in the status."]]
     candidates: Annotated[list[CandidateNode], "The group's nodes."]
@@ -330,9 +330,9 @@ class ResourceRow(GroupService):
         "Its main keys, such as `address`, `pool` or `zone`; of a command only the `program`.",
     ]
     needs: Annotated[list[str], "The resources that it depends on."]
-    node: Annotated[Optional[str], "The owner; null if the group is offline."]
+    node: Annotated[str | None, "The owner; null if the group is offline."]
     state: Annotated[str, "The SMF state, or `unknown`."]
-    health: Annotated[Optional[str], "The health state; null without a current result."]
+    health: Annotated[str | None, "The health state; null without a current result."]
     said: Annotated[str, "The output of the last health check."]
     suspended: Annotated[bool, "True if the resource or its group is in maintenance."]
     stopped: NotRequired[Annotated[StoppedResource, "Only if the resource is off on request."]]
@@ -349,7 +349,7 @@ class ResourcesReply(Reply):
 class RestartPreviewReply(Reply):
     """What is known against a restart."""
 
-    outage: Annotated[Optional[str], "The serving applications that would not start again, and why; null if none."]
+    outage: Annotated[str | None, "The serving applications that would not start again, and why; null if none."]
 
 
 class ResourceRestartReply(Reply):
@@ -364,7 +364,7 @@ class ResourceRestartReply(Reply):
 class StopConfirmationReply(Reply):
     """The result of an operator's confirmation of a stop."""
 
-    node: Annotated[Optional[str], "The owner; null if the group is offline."]
+    node: Annotated[str | None, "The owner; null if the group is offline."]
     changed: Annotated[bool, "False if the stop needs no confirmation."]
     is_retried: Annotated[bool, "In a dry run: the resource is retried, so a confirmation would be refused."]
 
@@ -372,7 +372,7 @@ class StopConfirmationReply(Reply):
 class ResourceSwitchReply(Reply):
     """The result of a stop or start of one resource."""
 
-    node: Annotated[Optional[str], "The owner; null if the group is offline, so that only the record has changed."]
+    node: Annotated[str | None, "The owner; null if the group is offline, so that only the record has changed."]
     resources: Annotated[list[str], "The resource and the dependents that stop or start with it, in that order."]
     result: Annotated[str, "`done`, `failed`, `running` if `wait_s` has passed, or `planned` in a preview."]
     reason: Annotated[str, "The reason for a failure, or why the owner did not reply; empty otherwise."]
@@ -403,8 +403,8 @@ class ReplicaLoss(TypedDict):
     """The writes that a start on an outdated replica loses."""
 
     dataset: Annotated[str, "The replicated dataset."]
-    source: Annotated[Optional[str], "The node that has newer data; null if unknown."]
-    at_most_s: Annotated[Optional[float], "An upper bound on the lost period, in seconds; null if unknown."]
+    source: Annotated[str | None, "The node that has newer data; null if unknown."]
+    at_most_s: Annotated[float | None, "An upper bound on the lost period, in seconds; null if unknown."]
     copies: NotRequired[Annotated[dict[str, CopyHistoryInfo], "Only if several copies are complete: each, by node."]]
     warning: NotRequired[
         Annotated[str, "Only if the copy may hold data that an operator has given up, or the source was rolled back."]
@@ -414,7 +414,7 @@ class ReplicaLoss(TypedDict):
 class AcceptLossReply(Reply):
     """The data loss that was accepted, or would be."""
 
-    node: Annotated[Optional[str], "The node on which the group starts; null if there is no loss to accept."]
+    node: Annotated[str | None, "The node on which the group starts; null if there is no loss to accept."]
     stale: Annotated[
         list[StaleDevices], "The devices on which it starts. Without these or another loss, nothing was changed."
     ]

@@ -1,6 +1,6 @@
 """Replies from the journal and the cluster history."""
 
-from typing import Annotated, NotRequired, Optional, TypedDict
+from typing import Annotated, NotRequired, TypedDict
 
 from sundog.control.replies.common import Reply
 from sundog.control.replies.groups import MethodLog
@@ -60,7 +60,7 @@ class LostWrites(TypedDict):
     """A start on a replica, or on a half of a mirror, that may lack the last writes."""
 
     node: Annotated[str, "The node of the start."]
-    max_s: Annotated[Optional[float], "The most seconds of writes that are lost; null if no bound is known."]
+    max_s: Annotated[float | None, "The most seconds of writes that are lost; null if no bound is known."]
     pools: NotRequired[Annotated[list[str], "The pools that have started without a half; absent for a replica."]]
     last_round: NotRequired[Annotated[str, "The time of the replica's last round, in UTC by the source's clock."]]
 
@@ -81,7 +81,7 @@ class IncidentTakeover(TypedDict):
     site: Annotated[str, "The site that took over."]
     time: Annotated[str, "Its time, in UTC."]
     lost_sites: Annotated[list[str], "The sites that did not answer."]
-    abandoned: Annotated[Optional[str], "When it was abandoned, in UTC; null if it stands."]
+    abandoned: Annotated[str | None, "When it was abandoned, in UTC; null if it stands."]
     double_runs: Annotated[list[IncidentDoubleRun], "The groups that ran at both sites."]
     returned: Annotated[list[str], "The groups that have since been started at a lost site."]
 
@@ -96,10 +96,10 @@ class IncidentGroup(TypedDict):
     was: Annotated[str, "The node on which it served before; may be empty."]
     node: Annotated[str, "The node on which it runs, or is about to."]
     since: Annotated[str, "The time at which this state began, in UTC."]
-    away_s: Annotated[Optional[float], "The downtime so far; null if no node saw any of it."]
+    away_s: Annotated[float | None, "The downtime so far; null if no node saw any of it."]
     at_least: NotRequired[Annotated[bool, "True if the downtime is a lower bound."]]
-    min_s: NotRequired[Annotated[Optional[float], "The proven downtime; null in the history of 0.4.0 or earlier."]]
-    max_s: NotRequired[Annotated[Optional[float], "The upper bound of the downtime; null if none is known."]]
+    min_s: NotRequired[Annotated[float | None, "The proven downtime; null in the history of 0.4.0 or earlier."]]
+    max_s: NotRequired[Annotated[float | None, "The upper bound of the downtime; null if none is known."]]
     outages: NotRequired[Annotated[int, "The number of outages whose sum is the downtime."]]
     why: Annotated[str, "The reason for the state."]
     code: Annotated[str, "The journal code that reported the state."]
@@ -116,7 +116,7 @@ class IncidentApplication(TypedDict):
     application: Annotated[str, "Its name."]
     state: Annotated[str, "`serves`, `down`, or `off` if it was stopped on request or removed."]
     began: Annotated[str, "The start of its outage, in UTC."]
-    ended: Annotated[Optional[str], "The end of its outage, in UTC; null while it lasts."]
+    ended: Annotated[str | None, "The end of its outage, in UTC; null while it lasts."]
     away_s: Annotated[float, "Its downtime so far."]
     at_least: Annotated[bool, "True if the downtime is a lower bound."]
     cause: Annotated[str, "Its first failure, for people; empty if it only stopped with something else."]
@@ -128,7 +128,7 @@ class IncidentNode(TypedDict):
 
     node: Annotated[str, "The node."]
     since: Annotated[str, "The time of the loss, in UTC."]
-    back: Annotated[Optional[str], "The time at which it joined again or was removed; null until then."]
+    back: Annotated[str | None, "The time at which it joined again or was removed; null until then."]
     removed: Annotated[bool, "True if it was removed from the cluster."]
     cut_off_leader: NotRequired[Annotated[str, "The leader that did not hear it while another node did; may be empty."]]
 
@@ -153,7 +153,7 @@ class IncidentReport(TypedDict):
 
     id: Annotated[str, "Its ID."]
     began: Annotated[str, "Its start, in UTC."]
-    ended: Annotated[Optional[str], "Its end, in UTC; null while it lasts."]
+    ended: Annotated[str | None, "Its end, in UTC; null while it lasts."]
     open: NotRequired[Annotated[bool, "True until it has ended and its lost nodes are back."]]
     changed: Annotated[str, "The time of its last event, in UTC."]
     asked: Annotated[bool, "True for planned work that succeeded."]
@@ -165,17 +165,17 @@ class IncidentReport(TypedDict):
     leaderless: Annotated[str, "The node that has no leader; empty otherwise."]
     missing_votes: NotRequired[Annotated[list[str], "The voters for lack of which quorum was lost."]]
     lasted: Annotated[str, "The duration, for people."]
-    lasted_s: Annotated[Optional[float], "The duration in seconds; null if unknown."]
+    lasted_s: Annotated[float | None, "The duration in seconds; null if unknown."]
     text: Annotated[str, "The full report, for people."]
     todo: Annotated[list[str], "The next steps."]
     problems: NotRequired[Annotated[list[IncidentProblem], "Its root causes that the status still has."]]
     data_risks: NotRequired[Annotated[list[str], "A sentence for each possible loss of writes and each double run."]]
-    double_run: NotRequired[Annotated[Optional[IncidentDoubleRun], "The double run that it is about, or null."]]
-    takeover: NotRequired[Annotated[Optional[IncidentTakeover], "The takeover that it is about, or null."]]
+    double_run: NotRequired[Annotated[IncidentDoubleRun | None, "The double run that it is about, or null."]]
+    takeover: NotRequired[Annotated[IncidentTakeover | None, "The takeover that it is about, or null."]]
     groups: Annotated[list[IncidentGroup], "The groups affected."]
     applications: NotRequired[Annotated[list[IncidentApplication], "The applications affected."]]
     nodes: Annotated[list[IncidentNode], "The nodes lost."]
-    finding: Annotated[Optional[IncidentCheck], "The health check that it is about, or null."]
+    finding: Annotated[IncidentCheck | None, "The health check that it is about, or null."]
     entries: Annotated[list[HistoryRecord], "The records that belong to it."]
 
 
@@ -184,9 +184,7 @@ class IncidentsReply(Reply):
 
     incidents: Annotated[list[IncidentReport], "The incidents, the oldest first."]
     skipped: Annotated[list[str], "A message for a gap in the history, and one for each damaged file."]
-    incomplete_since: NotRequired[
-        Annotated[Optional[str], "The time after which records are missing, in UTC, or null."]
-    ]
+    incomplete_since: NotRequired[Annotated[str | None, "The time after which records are missing, in UTC, or null."]]
 
 
 class MoveStep(TypedDict):
@@ -206,7 +204,7 @@ class MovePhase(MoveStep):
 
 _GroupMoveEnds = TypedDict(
     "_GroupMoveEnds",
-    {"from": Annotated[Optional[str], "The owner before."], "to": Annotated[Optional[str], "The owner afterwards."]},
+    {"from": Annotated[str | None, "The owner before."], "to": Annotated[str | None, "The owner afterwards."]},
 )
 
 
@@ -215,7 +213,7 @@ class GroupMove(_GroupMoveEnds):
 
     begin: Annotated[float, "Its start, in seconds since 1970."]
     why: Annotated[str, "The reason."]
-    away_s: Annotated[Optional[float], "The downtime of the outage whose last move this is, or null."]
+    away_s: Annotated[float | None, "The downtime of the outage whose last move this is, or null."]
     at_least: NotRequired[Annotated[bool, "True if the downtime is a lower bound."]]
     phases: Annotated[list[MovePhase], "The phases, in order."]
 
@@ -224,12 +222,12 @@ class GroupOutage(TypedDict):
     """One period in which a group did not serve."""
 
     began: Annotated[str, "Its start, in UTC."]
-    ended: Annotated[Optional[str], "Its end, in UTC; null while it lasts."]
+    ended: Annotated[str | None, "Its end, in UTC; null while it lasts."]
     away_s: Annotated[float, "The downtime so far, in seconds."]
     at_least: Annotated[bool, "True if the downtime is a lower bound."]
     planned: Annotated[bool, "True for planned work in which nothing failed."]
-    min_s: NotRequired[Annotated[Optional[float], "The proven downtime; null in the history of 0.4.0 or earlier."]]
-    max_s: NotRequired[Annotated[Optional[float], "The upper bound of the downtime; null if none is known."]]
+    min_s: NotRequired[Annotated[float | None, "The proven downtime; null in the history of 0.4.0 or earlier."]]
+    max_s: NotRequired[Annotated[float | None, "The upper bound of the downtime; null if none is known."]]
 
 
 class UnprovenTime(TypedDict):

@@ -1,6 +1,6 @@
 """Replies about monitors."""
 
-from typing import Annotated, NotRequired, Optional, TypedDict
+from typing import Annotated, NotRequired, TypedDict
 
 from sundog.control.replies.common import MonitorStatus, Reply, UnavailableStatus
 
@@ -10,11 +10,11 @@ class MonitorRow(MonitorStatus):
 
     group: Annotated[str, "The group; empty for a host monitor."]
     monitor: Annotated[str, "The monitor."]
-    node: Annotated[Optional[str], "The node that runs it; null if none does."]
+    node: Annotated[str | None, "The node that runs it; null if none does."]
     frozen: Annotated[bool, "True if it is in maintenance."]
     within_s: Annotated[float, "Its timeout in seconds."]
-    took_s: Annotated[Optional[float], "The duration of its last check."]
-    slowest_s: Annotated[Optional[float], "The duration of the day's slowest check."]
+    took_s: Annotated[float | None, "The duration of its last check."]
+    slowest_s: Annotated[float | None, "The duration of the day's slowest check."]
 
 
 class MonitorsReply(Reply):
@@ -65,7 +65,7 @@ class MonitorReplayReply(Reply):
     """A replay of a monitor's stored results."""
 
     answers: Annotated[int, "The number of results."]
-    first: Annotated[Optional[float], "The time of the oldest result, in seconds since 1970."]
+    first: Annotated[float | None, "The time of the oldest result, in seconds since 1970."]
     slowest_s: Annotated[float, "The duration of the slowest good check."]
     present: NotRequired[Annotated[ReplayOutcome, "The outcome with the configured settings. Absent with `here`."]]
     proposed: NotRequired[Annotated[ReplayOutcome, "The outcome with the requested settings. Absent with `here`."]]

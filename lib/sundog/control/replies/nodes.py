@@ -1,6 +1,6 @@
 """Replies about single nodes: their drain, their silence, their addresses and their usage."""
 
-from typing import Annotated, NotRequired, Optional, TypedDict
+from typing import Annotated, NotRequired, TypedDict
 
 from sundog.control.replies.common import Reply
 
@@ -10,7 +10,7 @@ class DrainedGroup(TypedDict):
 
     group: Annotated[str, "The group."]
     step: Annotated[str, "`blocked`, `moving`, `waiting` for its turn, or `done`: online on another node."]
-    to: Annotated[Optional[str], "Its new node; null until one is chosen."]
+    to: Annotated[str | None, "Its new node; null until one is chosen."]
     code: Annotated[str, "If it is blocked: `in-use`, `suspended`, `no-node`, `stop-failed` or `not-running`."]
     reason: Annotated[str, "If it is blocked: the reason, for people."]
 
@@ -39,9 +39,9 @@ class SilentNode(TypedDict):
     """A member whose heartbeats are missing, or an evicted node that still has groups."""
 
     node: Annotated[str, "The node."]
-    silent_s: Annotated[Optional[float], "Seconds since it was last heard; null if unknown."]
+    silent_s: Annotated[float | None, "Seconds since it was last heard; null if unknown."]
     expires_in_s: Annotated[
-        Optional[float], "Seconds until its lease has expired for certain; 0 if it has, and null without a leader."
+        float | None, "Seconds until its lease has expired for certain; 0 if it has, and null without a leader."
     ]
     groups: Annotated[
         dict[str, str],
@@ -69,8 +69,8 @@ class NodeUsage(TypedDict):
 
     cpus: Annotated[int, "The processors that are online."]
     load: Annotated[list[float], "The load averages over 1, 5 and 15 minutes."]
-    memory_bytes: Annotated[Optional[int], "The physical memory; null if unknown."]
-    memory_available_bytes: Annotated[Optional[int], "The memory that is free, or that the ZFS cache can release."]
+    memory_bytes: Annotated[int | None, "The physical memory; null if unknown."]
+    memory_available_bytes: Annotated[int | None, "The memory that is free, or that the ZFS cache can release."]
     disk_bytes: Annotated[int, "The size of the root file system, as `df` shows it."]
     disk_available_bytes: Annotated[int, "Its free space; on ZFS, that of the root pool."]
     os_release: NotRequired[Annotated[str, "`uname -v`; on Linux the distribution and the kernel. Empty if unknown."]]

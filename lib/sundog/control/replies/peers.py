@@ -1,6 +1,6 @@
 """Replies that coordinators send to each other."""
 
-from typing import Annotated, NotRequired, Optional, TypedDict
+from typing import Annotated, NotRequired, TypedDict
 
 from sundog.control.replies.common import Reply
 from sundog.control.replies.groups import StaleDevices
@@ -47,7 +47,7 @@ class AlertdReport(TypedDict):
     """The state of one node's alertd."""
 
     state: Annotated[str, "`ok`, `starting`, `failing`, `silent` or `unused`."]
-    age_s: Annotated[Optional[float], "The age of its last report; null without one."]
+    age_s: Annotated[float | None, "The age of its last report; null without one."]
     channels: Annotated[dict[str, Plain], "Its queue for each alert, as alertd reported it."]
     deliveries: Annotated[dict[str, Plain], "Its deliveries by alert and message, as alertd reported them."]
 
@@ -64,7 +64,7 @@ class EventStepReply(Reply):
 
     record: NotRequired[
         Annotated[
-            Optional[tuple[str, str, str, str, float, str, str]],
+            tuple[str, str, str, str, float, str, str] | None,
             "For `find`: link, event, ID, group, time, state and text; null if unknown.",
         ]
     ]
@@ -113,7 +113,7 @@ class CheckStraysReply(Reply):
 class CheckActivityReply(Reply):
     """Whether a resource is active here, with or without a permit."""
 
-    active: Annotated[Optional[bool], "Null if the check gave no result."]
+    active: Annotated[bool | None, "Null if the check gave no result."]
 
 
 class NeighbourContact(TypedDict):

@@ -1,6 +1,6 @@
 """Replies about voters, heartbeat links and fencing."""
 
-from typing import Annotated, NotRequired, Optional, TypedDict
+from typing import Annotated, NotRequired, TypedDict
 
 from sundog.control.replies.common import ChangedReply, FenceDeviceStatus, Reply
 
@@ -17,12 +17,12 @@ class VoterStatus(TypedDict):
         Annotated[bool, "True if it has no vote only because it is silent, or has no heartbeat link."]
     ]
     wanted: Annotated[bool, "True if it should vote, by the configuration or by `vote_site`."]
-    answered_s: Annotated[Optional[float], "Seconds since it last replied to the leader; null if unknown."]
+    answered_s: Annotated[float | None, "Seconds since it last replied to the leader; null if unknown."]
     answers: Annotated[bool, "True if its vote counts now."]
     state: Annotated[str, "Its state, for people."]
     error: NotRequired[Annotated[str, "Why the last exchange with a quorum device has failed; empty if none has."]]
     exchange_s: NotRequired[
-        Annotated[Optional[float], "The median time of the replying node's exchanges with a disk; null if unknown."]
+        Annotated[float | None, "The median time of the replying node's exchanges with a disk; null if unknown."]
     ]
 
 
@@ -46,7 +46,7 @@ class OwnVote(TypedDict):
 class QuorumStatus(TypedDict):
     """The voters, and which of them reply to the leader."""
 
-    leader: Annotated[Optional[str], "The leader; null if none replied."]
+    leader: Annotated[str | None, "The leader; null if none replied."]
     version: Annotated[int, "The version of the ledger."]
     config_digest: Annotated[str, "The digest of the active configuration."]
     config_version: NotRequired[Annotated[int, "The version of the active configuration."]]
@@ -58,10 +58,8 @@ class QuorumStatus(TypedDict):
     waits: Annotated[str, "The reason why an election or a change of voters waits; empty otherwise."]
     todo: NotRequired[Annotated[list[str], "Without quorum: the next steps, as in the status."]]
     holders: Annotated[dict[str, VoterStatus], "The voters by name."]
-    forced: Annotated[Optional[ForcedQuorumStatus], "The last forced quorum, or null."]
-    vote_site: Annotated[
-        Optional[str], "The site that has the votes until the failback; null if they are as configured."
-    ]
+    forced: Annotated[ForcedQuorumStatus | None, "The last forced quorum, or null."]
+    vote_site: Annotated[str | None, "The site that has the votes until the failback; null if they are as configured."]
     this_node: Annotated[OwnVote, "The vote of the replying node."]
 
 
@@ -74,7 +72,7 @@ class QuorumReply(Reply):
 class ForcedGroup(TypedDict):
     """The effect of a forced quorum on one group."""
 
-    owner: Annotated[Optional[str], "The owner before; null if the group was offline."]
+    owner: Annotated[str | None, "The owner before; null if the group was offline."]
     outcome: Annotated[
         str,
         "`runs`, `starts`, `manual`, `offline`, `suspended`, `no-node`, `needs-request` if only manual standbys "
@@ -112,7 +110,7 @@ class ForcePlan(TypedDict):
     groups: Annotated[dict[str, ForcedGroup], "The effect on each group."]
     lost_sites_wait: NotRequired[Annotated[bool, "True if only whole sites are lost, which wait after a reboot."]]
     second_quorum: NotRequired[
-        Annotated[Optional[SecondQuorum], "The lost voters that could form a quorum by themselves; null if none can."]
+        Annotated[SecondQuorum | None, "The lost voters that could form a quorum by themselves; null if none can."]
     ]
 
 
@@ -139,13 +137,13 @@ class LinkDirection(_LinkDirectionEnds):
 
     link: Annotated[str, "The link."]
     state: Annotated[str, "`up`, `lost`, `down`, `never` or `unknown`."]
-    for_s: Annotated[Optional[float], "Seconds of silence; null if the link is up or this is unknown."]
+    for_s: Annotated[float | None, "Seconds of silence; null if the link is up or this is unknown."]
 
 
 class LinkMatrix(TypedDict):
     """All heartbeat links."""
 
-    leader: Annotated[Optional[str], "The leader; null if none replied, so that only this node's side is known."]
+    leader: Annotated[str | None, "The leader; null if none replied, so that only this node's side is known."]
     node: Annotated[str, "The replying node."]
     links: Annotated[list[LinkDirection], "Each link in each direction."]
 

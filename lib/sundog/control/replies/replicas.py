@@ -1,6 +1,6 @@
 """Replies about replicated datasets."""
 
-from typing import Annotated, NotRequired, Optional, TypedDict
+from typing import Annotated, NotRequired, TypedDict
 
 from sundog.control.replies.common import Reply
 from sundog.json_types import Plain
@@ -23,16 +23,16 @@ class FullCopyInfo(TypedDict):
     """A full copy in progress."""
 
     sent_bytes: Annotated[int, "The bytes sent so far."]
-    total_bytes: Annotated[Optional[int], "The estimated size; null if unknown."]
+    total_bytes: Annotated[int | None, "The estimated size; null if unknown."]
 
 
 class KeptDatasetInfo(TypedDict):
     """Data that was set aside in place of being overwritten."""
 
     name: Annotated[str, "The dataset."]
-    used_bytes: Annotated[Optional[int], "Its size; null if unknown."]
-    created: Annotated[Optional[str], "Its last snapshot, in UTC; null if unknown."]
-    diverged: NotRequired[Annotated[Optional[str], "The last snapshot that it shares with the replica; or null."]]
+    used_bytes: Annotated[int | None, "Its size; null if unknown."]
+    created: Annotated[str | None, "Its last snapshot, in UTC; null if unknown."]
+    diverged: NotRequired[Annotated[str | None, "The last snapshot that it shares with the replica; or null."]]
 
 
 class NewerKeptDataset(KeptDatasetInfo):
@@ -46,8 +46,8 @@ class CopyHistoryInfo(TypedDict):
 
     order: Annotated[str, "`newest`, `older`, or `unordered` if it and another copy may each have writes of their own."]
     was_source: Annotated[bool, "True if the group has run on it, so that it may have writes after its last round."]
-    last_round: Annotated[Optional[str], "The time of its last round, in UTC; null if unknown."]
-    last_start: Annotated[Optional[str], "For a former source: when the group last started on it, in UTC; or null."]
+    last_round: Annotated[str | None, "The time of its last round, in UTC; null if unknown."]
+    last_start: Annotated[str | None, "For a former source: when the group last started on it, in UTC; or null."]
 
 
 class ReplicaCopyStatus(TypedDict):
@@ -62,18 +62,18 @@ class ReplicaCopyStatus(TypedDict):
     ]
     in_step: Annotated[bool, "True if the group may start on this standby without an operator's consent."]
     lag_s: Annotated[
-        Optional[float], "For a standby: the age of its newest data in seconds, 0 if it has all data; null if unknown."
+        float | None, "For a standby: the age of its newest data in seconds, 0 if it has all data; null if unknown."
     ]
-    lag_bytes: Annotated[Optional[int], "For a standby: the bytes that it does not have; null if unknown."]
-    full_copy: Annotated[Optional[FullCopyInfo], "The progress of a full copy to this standby; null without one."]
-    cause: Annotated[Optional[ReplicaFaultInfo], "The reason why replication to or on this node fails; null if none."]
+    lag_bytes: Annotated[int | None, "For a standby: the bytes that it does not have; null if unknown."]
+    full_copy: Annotated[FullCopyInfo | None, "The progress of a full copy to this standby; null without one."]
+    cause: Annotated[ReplicaFaultInfo | None, "The reason why replication to or on this node fails; null if none."]
     skipped_properties: Annotated[
-        Optional[ReplicaFaultInfo],
+        ReplicaFaultInfo | None,
         "The tuning properties, quotas or reservations that this standby's pool rejects; null if there are none. "
         "They prevent no failover.",
     ]
     kept: Annotated[list[KeptDatasetInfo], "The datasets that this node keeps until an operator discards them."]
-    age_s: Annotated[Optional[float], "The age of the node's own report (`state`, `kept`); null without one."]
+    age_s: Annotated[float | None, "The age of the node's own report (`state`, `kept`); null without one."]
     last_condition: NotRequired[Annotated[str, "Only if `condition` is `unknown`: the last known one, if any."]]
     last_round: NotRequired[Annotated[str, "The time of the last round that the node has reported, in UTC."]]
     manual: NotRequired[Annotated[bool, "For a standby: true if it takes over only on request."]]
@@ -97,13 +97,13 @@ class ReplicaInfo(TypedDict):
     max_loss_s: Annotated[
         float, "The most that an automatic failover may lose; 0 if only an operator may accept a loss."
     ]
-    source: Annotated[Optional[str], "The node with the newest data; null if unknown."]
+    source: Annotated[str | None, "The node with the newest data; null if unknown."]
     active: Annotated[bool, "True if the group runs on the source, so that the data changes."]
     paused: Annotated[bool, "True if an operator has paused the rounds."]
     in_step: Annotated[list[str], "The standbys on which the group may start without an operator's consent."]
     copies: Annotated[dict[str, ReplicaCopyStatus], "The copy on each node of the group."]
     age_s: Annotated[
-        Optional[float], "The age of the source's report (lags, full copies and their causes); null without one."
+        float | None, "The age of the source's report (lags, full copies and their causes); null without one."
     ]
     has_quorum: NotRequired[Annotated[bool, "If false, `source`, `active` and `paused` are the last known values."]]
     last_restore: NotRequired[Annotated[str, "The `restore` of the last `replica-restore`, once it has succeeded."]]
@@ -120,7 +120,7 @@ class ReplicaOutcome(TypedDict):
     """The result of a request for the copy on one node."""
 
     node: Annotated[str, "The node."]
-    cause: Annotated[Optional[ReplicaFaultInfo], "The reason for a failure; null after success."]
+    cause: Annotated[ReplicaFaultInfo | None, "The reason for a failure; null after success."]
     differences: Annotated[list[str], "For `replica-verify`: the differences from the source, for people."]
     compared: Annotated[str, "For `replica-verify`: what was compared, for people."]
 
@@ -138,14 +138,14 @@ class ReplicaRestoreReply(Reply):
 
     node: Annotated[str, "The node that keeps the data, and starts the group."]
     dataset: Annotated[str, "The kept dataset."]
-    kept_until: Annotated[Optional[str], "Its last snapshot. After a crash, that was taken when the host returned."]
-    common_until: Annotated[Optional[str], "The last snapshot that it shares with the group's present data."]
-    displaced_until: Annotated[Optional[str], "The last known round of the group's present data."]
+    kept_until: Annotated[str | None, "Its last snapshot. After a crash, that was taken when the host returned."]
+    common_until: Annotated[str | None, "The last snapshot that it shares with the group's present data."]
+    displaced_until: Annotated[str | None, "The last known round of the group's present data."]
     newer: NotRequired[Annotated[list[NewerKeptDataset], "The group's kept data with a later last snapshot."]]
-    stops_on: Annotated[Optional[str], "The node on which the group is stopped first; null if it is offline."]
+    stops_on: Annotated[str | None, "The node on which the group is stopped first; null if it is offline."]
     unreached: Annotated[list[str], "The nodes that did not reply. They follow when they return."]
     plan: Annotated[str, "Identifies the kept dataset and the group's state, for the confirmed request."]
-    restore: Annotated[Optional[str], "Identifies the restore that has begun; null with `dry_run`."]
+    restore: Annotated[str | None, "Identifies the restore that has begun; null with `dry_run`."]
 
 
 class ReplicaDutiesReply(Reply):

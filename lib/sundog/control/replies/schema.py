@@ -1,6 +1,8 @@
 """Reads the fields of the reply types, and converts the types to JSON Schema (draft 2020-12)."""
 
-from typing import Any, Iterable, Literal, NamedTuple, Union, get_args, get_origin
+from collections.abc import Iterable
+from types import UnionType
+from typing import Any, Literal, NamedTuple, Union, get_args, get_origin
 
 from sundog.control.replies.table import OPEN_TYPES
 from sundog.json_types import Plain
@@ -67,7 +69,7 @@ def build_schema(annotation: Any) -> Plain:
         return {}
     if origin is Literal:
         return {"type": JSON_TYPES[type(arguments[0])], "const": arguments[0]}
-    if origin is Union:
+    if origin in (Union, UnionType):
         return {"anyOf": [build_schema(argument) for argument in arguments]}
     if origin is dict:
         return {"type": "object", "additionalProperties": build_schema(arguments[1])}

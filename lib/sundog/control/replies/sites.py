@@ -1,6 +1,6 @@
 """Replies about the switchover and takeover of a site."""
 
-from typing import Annotated, Optional, TypedDict
+from typing import Annotated, TypedDict
 
 from sundog.control.replies.common import Reply
 
@@ -9,8 +9,8 @@ class SiteLoss(TypedDict):
     """The writes that a takeover may lose."""
 
     dataset: Annotated[str, "The replicated dataset."]
-    last_round: Annotated[Optional[str], "The last round that is kept, in UTC by the source's clock; null if unknown."]
-    at_most_s: Annotated[Optional[float], "The seconds from that round until now; null if unknown."]
+    last_round: Annotated[str | None, "The last round that is kept, in UTC by the source's clock; null if unknown."]
+    at_most_s: Annotated[float | None, "The seconds from that round until now; null if unknown."]
 
 
 class SiteGroupPlan(TypedDict):
@@ -20,11 +20,11 @@ class SiteGroupPlan(TypedDict):
     action: Annotated[
         str, "`move`, `start`, `runs` (at the site, or on its way), `offline`, `stays` (elsewhere) or `blocked`."
     ]
-    source: Annotated[Optional[str], "The present or last owner; null if there is none."]
-    target: Annotated[Optional[str], "Its node at the site; null if it gets none."]
+    source: Annotated[str | None, "The present or last owner; null if there is none."]
+    target: Annotated[str | None, "Its node at the site; null if it gets none."]
     reason: Annotated[str, "Why it stays or is blocked, or a warning; for people."]
     replicated: Annotated[bool, "True if the group has a replica."]
-    loss: Annotated[Optional[SiteLoss], "Null if no replicated write is lost."]
+    loss: Annotated[SiteLoss | None, "Null if no replicated write is lost."]
 
 
 class SitePlan(TypedDict):
@@ -56,7 +56,7 @@ class AbandonedGroup(TypedDict):
     group: Annotated[str, "The group."]
     node: Annotated[str, "Its present or last owner."]
     stops: Annotated[bool, "True if it is still active."]
-    dataset: Annotated[Optional[str], "The replicated dataset whose new writes become kept data; null if none do."]
+    dataset: Annotated[str | None, "The replicated dataset whose new writes become kept data; null if none do."]
     dns_resources: Annotated[list[str], "Its `hostname` resources, whose names still point at this site."]
 
 

@@ -1,6 +1,6 @@
 """The status of the cluster."""
 
-from typing import Annotated, NotRequired, Optional, TypedDict, Union
+from typing import Annotated, NotRequired, TypedDict
 
 from sundog.control.replies._patching import PatchStatus
 from sundog.control.replies.common import FenceDeviceStatus, LayoutFailure, MonitorStatus, Reply, UnsupportedOperation
@@ -25,8 +25,8 @@ class NodeLiveness(TypedDict):
 class NodeSoftware(TypedDict):
     """The coordinator of a node."""
 
-    version: Annotated[Optional[str], "The version of Sundog; null if unknown."]
-    run: Annotated[Optional[int], "Changes with each start of the coordinator that the leader knows of."]
+    version: Annotated[str | None, "The version of Sundog; null if unknown."]
+    run: Annotated[int | None, "Changes with each start of the coordinator that the leader knows of."]
     detached: Annotated[bool, "True if the node runs its groups without a coordinator."]
 
 
@@ -36,7 +36,7 @@ class StandbyGroup(TypedDict):
     group: Annotated[str, "The group."]
     manual: Annotated[bool, "True if the node takes over only on request."]
     ready: Annotated[bool, "False if the node is not ready for the group. The problems say why."]
-    lag_s: NotRequired[Annotated[Optional[float], "Only with a replica on the node: its lag; null if unknown."]]
+    lag_s: NotRequired[Annotated[float | None, "Only with a replica on the node: its lag; null if unknown."]]
 
 
 class StandbyRole(TypedDict):
@@ -75,7 +75,7 @@ class MaintenanceEntry(TypedDict):
     reason: Annotated[str, "The operator's reason."]
     by: Annotated[str, "The operator."]
     since: Annotated[float, "The start, in seconds since 1970."]
-    until: Annotated[Optional[float], "The expiry, in seconds since 1970; null if it lasts until it is resumed."]
+    until: Annotated[float | None, "The expiry, in seconds since 1970; null if it lasts until it is resumed."]
     fail_over: Annotated[bool, "True if groups still fail over when their node is lost."]
     scope: Annotated[MaintenanceScope, "The object, for programs."]
     groups_left: NotRequired[Annotated[int, "Only for a drain that is not complete: the groups still on the node."]]
@@ -98,7 +98,7 @@ class ArbiterTarget(TypedDict):
     """One ping target of the tie-breaker."""
 
     answers: Annotated[bool, "True if it has replied within `timing.timeout`."]
-    answered_s: Annotated[Optional[float], "Seconds since its last reply; null if it has never replied."]
+    answered_s: Annotated[float | None, "Seconds since its last reply; null if it has never replied."]
 
 
 class ArbiterStatus(TypedDict):
@@ -149,7 +149,7 @@ class ProblemCommand(TypedDict):
 
     action: Annotated[str, "`inspect` if it only shows the cause; otherwise the `action` of `next_step`."]
     command: Annotated[str, "The command line, for root."]
-    node: Annotated[Optional[str], "The node on which to run it; null for any node."]
+    node: Annotated[str | None, "The node on which to run it; null for any node."]
 
 
 class ProblemExtras(TypedDict):
@@ -157,8 +157,8 @@ class ProblemExtras(TypedDict):
 
     count: NotRequired[Annotated[int, "The number of kept datasets, or under Pacemaker the fail count."]]
     id: NotRequired[Annotated[str, "The problem's ID. Releases before 0.4.0 lack it and the next two fields."]]
-    caused_by: NotRequired[Annotated[Optional[str], "The `id` of its root cause; null for a root cause."]]
-    next_step: NotRequired[Annotated[Optional[dict[str, str]], "For a root cause: an `action` with its fields."]]
+    caused_by: NotRequired[Annotated[str | None, "The `id` of its root cause; null for a root cause."]]
+    next_step: NotRequired[Annotated[dict[str, str] | None, "For a root cause: an `action` with its fields."]]
     commands: NotRequired[Annotated[list[ProblemCommand], "For a root cause: the commands of its remedy, in order."]]
     resource: NotRequired[Annotated[str, "Only if the problem concerns one resource of `group` alone: its name."]]
     site: NotRequired[Annotated[SilentSite, "Only for `site-unreachable`."]]
@@ -170,8 +170,8 @@ class HealthProblem(ProblemExtras):
     code: Annotated[str, "The problem code. With `subject` and `node` it identifies the problem."]
     severity: Annotated[str, "`critical`, `warning` or `unknown`."]
     subject: Annotated[ProblemSubject, "The object."]
-    node: Annotated[Optional[str], "The node concerned."]
-    group: Annotated[Optional[str], "The group concerned."]
+    node: Annotated[str | None, "The node concerned."]
+    group: Annotated[str | None, "The group concerned."]
     since: Annotated[float, "The time at which the cluster first saw it, in seconds since 1970."]
     since_s: Annotated[float, "Its age in seconds, by a monotonic clock."]
     message: Annotated[str, "The problem, for people."]
@@ -184,13 +184,13 @@ class HealthProblem(ProblemExtras):
 class DaemonReportAge(TypedDict):
     """The age of a daemon's last sign of life."""
 
-    age_s: Annotated[Optional[float], "The age in seconds; null if there was none."]
+    age_s: Annotated[float | None, "The age in seconds; null if there was none."]
 
 
 class NodeReportAge(TypedDict):
     """The age of a node's health report."""
 
-    age_s: Annotated[Optional[float], "The age in seconds; null without a report."]
+    age_s: Annotated[float | None, "The age in seconds; null without a report."]
     daemons: Annotated[dict[str, DaemonReportAge], "The node's other daemons, by name."]
     unchecked_groups: NotRequired[
         Annotated[list[str], "The node's groups for which the absence of `next-start-at-risk` proves nothing yet."]
@@ -241,18 +241,18 @@ class ClusterState(ClusterExtras):
     cluster: Annotated[str, "The cluster's name."]
     node: Annotated[str, "The replying node."]
     mode: Annotated[str, "`cluster` or `single`."]
-    leader: Annotated[Optional[str], "The leader; null if this node knows none."]
+    leader: Annotated[str | None, "The leader; null if this node knows none."]
     version: Annotated[int, "The version of the ledger."]
     config_version: Annotated[int, "The version of the active configuration."]
     waits: Annotated[str, "The votes that a cluster without a leader waits for; empty otherwise."]
     maintenance: Annotated[list[MaintenanceEntry], "Suspensions, drains and timeout multipliers."]
     timeouts: Annotated[ActiveTimeouts, "The timeouts that apply now."]
-    lease_s: Annotated[Optional[float], "Seconds left of this node's lease; null without one."]
+    lease_s: Annotated[float | None, "Seconds left of this node's lease; null without one."]
     nodes: Annotated[dict[str, NodeStatus], "The nodes by name."]
     groups: Annotated[dict[str, GroupStatus], "The groups by name."]
     arbiter: Annotated[ArbiterStatus, "The tie-breaker."]
     host: Annotated[
-        dict[str, Union[str, dict[str, str]]],
+        dict[str, str | dict[str, str]],
         "Self-checks of this host, each `well` or the problem. `failfast` is an object with `pid`, `expiry` and "
         "`watchdog`, once failfast has replied.",
     ]

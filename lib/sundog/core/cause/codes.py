@@ -5,8 +5,9 @@ stored in ledgers and journals and shown by `sundog status --json`, so they neve
 them.
 """
 
+from collections.abc import Mapping
 from dataclasses import replace
-from typing import Any, Mapping
+from typing import Any
 
 from sundog.records import dataclass
 

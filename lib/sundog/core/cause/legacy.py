@@ -8,9 +8,10 @@ earlier version searches for anywhere in a reason are defused in the detail.
 """
 
 import re
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
-from functools import lru_cache
-from typing import Iterable, Mapping, Optional, Pattern
+from functools import cache, lru_cache
+from re import Pattern
 
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause, Causes
@@ -124,7 +125,7 @@ def _finding_text(resource: str, monitor: str, detail: str) -> str:
 
 
 @lru_cache(maxsize=2048)
-def causes_of(text: str, online_on: Optional[str] = None) -> Causes:
+def causes_of(text: str, online_on: str | None = None) -> Causes:
     """Derive the causes from the reason of a group in an earlier ledger, status or journal. There is at least one.
 
     `online_on` is the node where the group is online, "" if it is not online, and None if the caller does not know.
@@ -156,7 +157,7 @@ def _first_cause(text: str) -> tuple[Cause, str]:
     return Cause(codes.OTHER, detail=text), ""
 
 
-@lru_cache(maxsize=None)
+@cache
 def _patterns() -> list[tuple[str, Pattern[str]]]:
     patterns = []
     for code, template in ENCODING.items():

@@ -1,6 +1,6 @@
 """Renders causes as sentences for people. Nothing reads these sentences back, so their wording is free to change."""
 
-from typing import Mapping
+from collections.abc import Mapping
 
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause, Causes

@@ -4,8 +4,8 @@ A ledger must fit into a datagram and into a slot of a quorum disk, even when al
 full text is in the journal of the node where the event happened.
 """
 
+from collections.abc import Sequence
 from dataclasses import replace
-from typing import Sequence
 
 from sundog.core.cause.codes import Causes
 from sundog.messages import join

@@ -6,8 +6,9 @@ own check is recovered, or a long suspension of one group would leave all its de
 same reason, the failure of a resource that is not critical explains nothing.
 """
 
+from collections.abc import Mapping
 from enum import IntEnum, auto
-from typing import Mapping, NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog.config.model import Group
 from sundog.core.ledger import maintenance
@@ -58,7 +59,7 @@ class AwaitedGroup(NamedTuple):
 
 def find_awaited(
     group: Group, ledger: Ledger, groups: Mapping[str, Group], is_monitor_failure: bool
-) -> Optional[AwaitedGroup]:
+) -> AwaitedGroup | None:
     """Return the dependency that best explains a failed health check of the group, or None."""
     for awaited in list_awaited(group, ledger, groups):
         if is_monitor_failure or awaited.state is not DependencyState.IN_MAINTENANCE:
@@ -66,7 +67,7 @@ def find_awaited(
     return None
 
 
-def first_failing(group: Group, ledger: Ledger, groups: Mapping[str, Group] = {}) -> Optional[str]:
+def first_failing(group: Group, ledger: Ledger, groups: Mapping[str, Group] = {}) -> str | None:
     """Return a dependency that explains a failed start, or None. Without `groups`, only direct ones count.
 
     An interruption does not count, because most starts follow that of a dependency whose first checks are still due.
@@ -93,7 +94,7 @@ def has_stopped_all_applications(group: Group, entry: GroupEntry) -> bool:
     return has_working_part(group, ()) and not has_working_part(group, entry.find_stopped(group))
 
 
-def _examine_dependency(name: str, ledger: Ledger, groups: Mapping[str, Group]) -> Optional[AwaitedGroup]:
+def _examine_dependency(name: str, ledger: Ledger, groups: Mapping[str, Group]) -> AwaitedGroup | None:
     entry = ledger.groups.get(name, NEW_ENTRY)
     if entry.state != ONLINE or is_owner_lost(entry, ledger):
         return AwaitedGroup(name, DependencyState.DOWN)

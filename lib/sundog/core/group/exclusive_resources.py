@@ -11,8 +11,8 @@ The loss of an owner proves only that this owner has ended. A pool that the grou
 host, so it is listed as `unforced` until an owner has held it, and ZFS keeps its own protection.
 """
 
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
-from typing import Iterable, Mapping, Optional
 
 from sundog.config.diff import ConfigDiff
 from sundog.config.model import Cluster, Group
@@ -150,7 +150,7 @@ def holds_all(ledger: Ledger, group: Group) -> bool:
     return entry.state != OFFLINE and set(group.holds) <= set(entry.exclusive_resources)
 
 
-def start_objection(group: Group, entry: GroupEntry, cluster: Cluster, ledger: Ledger) -> Optional[str]:
+def start_objection(group: Group, entry: GroupEntry, cluster: Cluster, ledger: Ledger) -> str | None:
     """Return the reason why the group cannot start with the resources in this node's configuration, or None
     if it can.
     """

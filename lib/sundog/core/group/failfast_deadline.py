@@ -1,7 +1,5 @@
 """Tracks the deadline that failfast enforces on this host (rule 4). Times are seconds on this node's clock."""
 
-from typing import Optional
-
 from sundog.core.group.group_agent import GroupAgent
 from sundog.core.messages.effects import Effect, SetDeadline
 
@@ -10,12 +8,10 @@ class FailfastDeadline:
     """Remembers the deadline that was last sent to failfast, and sends a new one when it changes."""
 
     def __init__(self) -> None:
-        self.at: Optional[float] = None  # the deadline last sent to failfast; None if it is not armed
+        self.at: float | None = None  # the deadline last sent to failfast; None if it is not armed
         self._has_sent = False
 
-    def update(
-        self, now: float, agent: GroupAgent, lease_until: Optional[float], detached: bool = False
-    ) -> list[Effect]:
+    def update(self, now: float, agent: GroupAgent, lease_until: float | None, detached: bool = False) -> list[Effect]:
         """Extend or disarm the deadline to match the lease and the active groups.
 
         Return the effect if it has changed.

@@ -1,6 +1,6 @@
 """Selects the failures that a node must recheck, and the resources that such a recheck covers."""
 
-from typing import Mapping
+from collections.abc import Mapping
 
 from sundog.config.model import Group, Resource
 from sundog.core.ledger import failure_causes

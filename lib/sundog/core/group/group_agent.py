@@ -10,8 +10,9 @@ becomes unhealthy, the agent restarts it locally, and reports the failure to the
 (core/recovery/local.py).
 """
 
+from collections.abc import Mapping
 from dataclasses import field, replace
-from typing import Final, Literal, Mapping, Optional, Union
+from typing import Final, Literal
 
 from sundog.config.diff import resources_to_stop
 from sundog.config.model import Cluster
@@ -62,7 +63,7 @@ from sundog.records import dataclass
 PARTIAL: Final = "partial"
 #: A graceful stop was aborted, as in GroupReport. The state lasts until the ledger shows the group online again.
 STOP_ABORTED: Final = "kept"
-LocalState = Union[ReportedState, Literal["partial"]]
+LocalState = ReportedState | Literal["partial"]
 #: The next owner waits for the others only as for any check that has yet to pass.
 _MAX_FAILED_CHECKS = 2
 _RUNNING_STATES = ("starting", "online", PARTIAL, STOP_ABORTED)
@@ -119,7 +120,7 @@ def adopted_state(found_state: str) -> LocalState:
     return states.get(found_state, "stop-failed")
 
 
-def _has_new_identities(entry: Optional[GroupEntry], known: Mapping[str, str]) -> bool:
+def _has_new_identities(entry: GroupEntry | None, known: Mapping[str, str]) -> bool:
     """Return whether any of these identities is missing from the ledger's entry, or has changed."""
     return entry is not None and bool(state_transitions.new_identities(entry, known))
 
@@ -137,9 +138,9 @@ class GroupAgent:
         self.reports: tuple[GroupReport, ...] = ()  # the group reports for the next heartbeat
         self.has_adopted = False  # the coordinator has reported which groups were running at startup
         self.unsure = not sure  # a newer ledger may assign more groups to this boot than the local one
-        self._reconciled: Optional[tuple[Ledger, tuple[GroupReport, ...], bool, bool]] = None
+        self._reconciled: tuple[Ledger, tuple[GroupReport, ...], bool, bool] | None = None
         # the last inputs and result of `reports_to_send`
-        self._sent: Optional[tuple[Ledger, tuple[GroupReport, ...], tuple[GroupReport, ...]]] = None
+        self._sent: tuple[Ledger, tuple[GroupReport, ...], tuple[GroupReport, ...]] | None = None
         self.fenced = False  # rule 10: this host must reset itself
         self._recovery = LocalRecovery(cluster.timing.timeout_s)
         # These five are no fields of `LocalGroup`: they may precede a group's record, or outlast a change of state.
@@ -153,7 +154,7 @@ class GroupAgent:
         self.cut_off_groups: set[str] = set()  # this node misses their networks, if only at times
         self._held_stops: set[str] = set()  # groups whose graceful stop waits for a replica to catch up
 
-    def _set_record(self, group: str, record: Optional[LocalGroup]) -> None:
+    def _set_record(self, group: str, record: LocalGroup | None) -> None:
         """Replace or delete the record of a group, and update `active` and `reports`."""
         if record is None:
             del self.local[group]
@@ -193,7 +194,7 @@ class GroupAgent:
         if is_interrupted != (event.group in self._interrupted):
             self.set_interrupted(event.group, is_interrupted)
 
-    def _find_assessment(self, group: str) -> Optional[ServiceAssessment]:
+    def _find_assessment(self, group: str) -> ServiceAssessment | None:
         event = self._assessed.get(group)
         return event.assessment if event is not None and event.epoch == self.local[group].epoch else None
 
@@ -296,7 +297,7 @@ class GroupAgent:
         record = self.local.get(group)
         return record is None or record.state not in _RUNNING_STATES and not record.graceful
 
-    def deadline(self, now: float, lease_until: Optional[float], current_deadline: Optional[float]) -> Optional[float]:
+    def deadline(self, now: float, lease_until: float | None, current_deadline: float | None) -> float | None:
         """Return the deadline for failfast: the expiry of the lease, or the current time if the host must
         reset itself.
         """
@@ -723,7 +724,7 @@ class GroupAgent:
         assessment = self._find_assessment(group)
         return causes == {failure_causes.HOST_FAULT} and assessment is not None and assessment.state == SERVING
 
-    def _reconcile_unassigned(self, group: str, record: Optional[LocalGroup], may_start: bool) -> list[Effect]:
+    def _reconcile_unassigned(self, group: str, record: LocalGroup | None, may_start: bool) -> list[Effect]:
         """Handle a group that the ledger does not assign to this boot: drop its record, stop it, or self-fence."""
         if record is None:
             return []
@@ -739,7 +740,7 @@ class GroupAgent:
             return self._fence_after_failed_stop(group)
         return []
 
-    def _reconcile_start(self, group: str, entry: GroupEntry, record: Optional[LocalGroup], lags: bool) -> list[Effect]:
+    def _reconcile_start(self, group: str, entry: GroupEntry, record: LocalGroup | None, lags: bool) -> list[Effect]:
         """Handle a group that the ledger has as starting or online on this node."""
         is_restarted = record is not None and record.blocked and entry.cause.code == codes.RESTARTED_IN_PLACE
         if record is not None and record.epoch == entry.epoch and record.state == "stop-failed" and not is_restarted:

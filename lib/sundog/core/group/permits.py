@@ -1,6 +1,6 @@
 """Grants or refuses the permit that every resource needs before it starts (rule 7)."""
 
-from typing import Callable, Mapping, Optional
+from collections.abc import Callable, Mapping
 
 from sundog.config.model import Group, Resource
 from sundog.core.cause.state_words import describe_group_state
@@ -14,8 +14,8 @@ from sundog.messages import msg
 
 
 def permit_refusal(
-    now: float, node: str, boot_id: str, entry: GroupEntry, lease_until: Optional[float], stopping: bool
-) -> Optional[str]:
+    now: float, node: str, boot_id: str, entry: GroupEntry, lease_until: float | None, stopping: bool
+) -> str | None:
     """Return the reason why no start method of the group may act on this node, or None if they may (rule 7)."""
     # When a graceful stop is aborted, the stopped resources start again before the ledger records the abort.
     if (
@@ -38,14 +38,14 @@ def permit_refusal(
     return None
 
 
-def copy_refusal(entry: GroupEntry, resource: str, group: Optional[Group] = None) -> Optional[str]:
+def copy_refusal(entry: GroupEntry, resource: str, group: Group | None = None) -> str | None:
     """Return why a start of the resource on its owner would make a second copy, or None (rule 14)."""
     configured = None if group is None else group.find_resource(resource)
     copy = entry.find_copy(resource, () if configured is None else configured.holds)
     return None if copy is None else msg("it is {state}", state=str(copy))
 
 
-def stop_refusal(entry: GroupEntry, group: Optional[Group], resource: str) -> Optional[str]:
+def stop_refusal(entry: GroupEntry, group: Group | None, resource: str) -> str | None:
     """Return why the resource stays off on request, or None."""
     origin = resource if group is None else entry.find_stopped(group).get(resource, resource)
     record = entry.list_stop_records().get(origin)
@@ -53,7 +53,7 @@ def stop_refusal(entry: GroupEntry, group: Optional[Group], resource: str) -> Op
 
 
 def make_permit(
-    group: str, node: str, entry: GroupEntry, resource: Optional[Resource] = None, is_last_chance: bool = False
+    group: str, node: str, entry: GroupEntry, resource: Resource | None = None, is_last_chance: bool = False
 ) -> Permit:
     """Return the permit for one resource, or else for the whole group. It forces only what a lost owner has held."""
     holds = entry.exclusive_resources if resource is None else resource.local_holds
@@ -62,7 +62,7 @@ def make_permit(
     return Permit(group, node, entry.epoch, force, entry.reason, identities, _replica_permit(node, entry))
 
 
-def _replica_permit(node: str, entry: GroupEntry) -> Optional[ReplicaPermit]:
+def _replica_permit(node: str, entry: GroupEntry) -> ReplicaPermit | None:
     record = entry.replica
     if record is None or record.source != node:
         return None
@@ -99,7 +99,7 @@ class PermitQueue:
         self,
         now: float,
         ledger: Ledger,
-        lease_until: Optional[float],
+        lease_until: float | None,
         stopping: Callable[[str], bool],
         groups: Mapping[str, Group] = {},
     ) -> list[Effect]:

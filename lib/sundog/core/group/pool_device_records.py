@@ -3,8 +3,8 @@
 core/group/stale_pool_devices.py determines which devices are current.
 """
 
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
-from typing import Iterable, Mapping
 
 from sundog.config.model import Group, Resource
 from sundog.core.ledger import device_tags, pool_devices

@@ -3,7 +3,8 @@
 resource/_callers/preflight.py finds those of the resources, and daemon/_readiness/ adds those of the node.
 """
 
-from typing import Any, Collection, Iterable, Mapping, NamedTuple
+from collections.abc import Collection, Iterable, Mapping
+from typing import Any, NamedTuple
 
 from sundog.core.ledger._start_facts import StartFacts
 from sundog.messages import join, msg

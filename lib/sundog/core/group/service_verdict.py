@@ -5,8 +5,9 @@ as failed until it passes, however often the group is restarted or moved. Time a
 ends the wait of recovery for a check that stays without a result.
 """
 
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from typing import Iterable, Iterator, Mapping, NamedTuple, Optional, Sequence
+from typing import NamedTuple, Optional
 
 from sundog.core.cause import codes
 from sundog.core.cause.codes import NO_CAUSE, Cause
@@ -62,7 +63,7 @@ class CheckEvidence(NamedTuple):
 
     resource: str
     monitor: str = ""
-    result: Optional[CheckResult] = None  # the latest since the resource started
+    result: CheckResult | None = None  # the latest since the resource started
     is_confirmed_bad: bool = False
     was_last_bad: bool = False  # its last single result, which is not confirmed
     is_starting: bool = False  # it has not passed since its start, and still has time to
@@ -86,7 +87,7 @@ class CheckEvidence(NamedTuple):
         return self.is_suspended or self.is_frozen
 
     @property
-    def failure(self) -> Optional[Cause]:
+    def failure(self) -> Cause | None:
         if self.is_confirmed_bad:
             return self.to_cause(codes.RESOURCE_FAILED)
         if self.result is not None and self.result.unavailable is not None:
@@ -150,7 +151,7 @@ def assess_service(
     )
 
 
-def _choose_stoppage(before: Optional[Cause], stopped: Sequence[Cause]) -> Cause:
+def _choose_stoppage(before: Cause | None, stopped: Sequence[Cause]) -> Cause:
     """Return why not all resources run. A failure remains the reason, unless its resource runs and another fails."""
     worst = _find_worst(stopped)
     if before is None or before.code != codes.RESOURCE_FAILED:
@@ -197,7 +198,7 @@ def _explain_failure(check: CheckEvidence, failure: Cause) -> Cause:
     return failure
 
 
-def _explain_stoppages(stoppages: Iterable[Stoppage], worst: Optional[Cause]) -> Iterator[Cause]:
+def _explain_stoppages(stoppages: Iterable[Stoppage], worst: Cause | None) -> Iterator[Cause]:
     for stoppage in stoppages:
         if stoppage.is_suspended:
             yield Cause(codes.PART_SUSPENDED, resource=stoppage.cause.resource)

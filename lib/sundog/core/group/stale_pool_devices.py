@@ -14,11 +14,11 @@ Both functions work on one top-level vdev at a time. A set of devices covers a v
 set: one device of a mirror, or all but `parity` devices of a raidz.
 """
 
-from typing import Callable, Collection, Iterable, NamedTuple, Optional, Sequence, TypeVar
+from collections.abc import Callable, Collection, Iterable, Sequence
+from typing import NamedTuple
 
 from sundog.core.ledger.device_tags import Tags, device_tag, join_tags, vdev_tags
 
-Item = TypeVar("Item")
 #: An uberblock: its transaction group, and a checksum of the data that it points to.
 Uberblock = tuple[int, int]
 
@@ -93,7 +93,7 @@ def newest_label(labels: Iterable[DeviceLabel]) -> DeviceLabel:
     return max(labels, key=lambda label: label.head)
 
 
-def _by_vdev(items: Iterable[Item], vdev_of: Callable[[Item], int]) -> dict[int, list[Item]]:
+def _by_vdev[Item](items: Iterable[Item], vdev_of: Callable[[Item], int]) -> dict[int, list[Item]]:
     grouped: dict[int, list[Item]] = {}
     for item in items:
         grouped.setdefault(vdev_of(item), []).append(item)
@@ -158,7 +158,7 @@ def is_current(label: DeviceLabel, tags: Collection[str]) -> bool:
 
 
 def judge_import(
-    current: Tags, labels: Sequence[DeviceLabel], written: Optional[Tags] = None, dropped: Collection[int] = ()
+    current: Tags, labels: Sequence[DeviceLabel], written: Tags | None = None, dropped: Collection[int] = ()
 ) -> ImportVerdict:
     """Judge the visible devices of one pool.
 

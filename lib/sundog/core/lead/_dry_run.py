@@ -4,8 +4,9 @@ The leader's reply omits only what merely delays a start: the wait of a new clus
 replicated group for the reports of nodes that have just come up.
 """
 
+from collections.abc import Mapping
 from dataclasses import replace
-from typing import Any, Mapping, NamedTuple
+from typing import Any, NamedTuple
 
 from sundog.config.model import Cluster
 from sundog.core.lead import maintenance, operator_requests, replica_records

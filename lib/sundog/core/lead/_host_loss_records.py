@@ -4,8 +4,8 @@ core/recovery/_host_losses.py has the rule. Times are seconds on the leader's cl
 pause again, which can only make it longer.
 """
 
+from collections.abc import Mapping
 from dataclasses import replace
-from typing import Mapping, Optional
 
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
@@ -102,7 +102,7 @@ def _count_losses(entry: GroupEntry) -> int:
     return 0 if entry.host_loss is None else entry.host_loss.count
 
 
-def _find_failure(entry: GroupEntry) -> Optional[Failure]:
+def _find_failure(entry: GroupEntry) -> Failure | None:
     """Return the failure for which the group is being stopped, if there is one."""
     return next(
         (failure for failure in entry.failures if (failure.node, failure.epoch) == (entry.owner, entry.epoch)), None

@@ -6,7 +6,6 @@ operator stops them. Neither counts as a failure on the owner, and neither leads
 """
 
 from dataclasses import replace
-from typing import Optional
 
 from sundog.config.model import Group
 from sundog.core.cause import codes
@@ -31,7 +30,7 @@ def follow_copy(
     is_due = not (
         entry.probation or group.name in draft.stop_aborted or view.in_use_backoff.is_waiting(view.now, group.name)
     )
-    objection: Optional[str] = str(copy)
+    objection: str | None = str(copy)
     if is_due and entry.strays == (copy,) and _can_replace(group, finding.resource, copy, draft.ledger.format):
         without_strays = draft.ledger.with_group(group.name, replace(entry, strays=()))
         # A critical resource is down until the group follows, so a finding about another must not hold it back.

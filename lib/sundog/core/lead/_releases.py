@@ -12,8 +12,8 @@ added again (daemon/config_changes/additions.py), even to a group with other nod
 is configured again, or when the host has booted again, is off, or is removed from the cluster.
 """
 
+from collections.abc import Callable
 from dataclasses import replace
-from typing import Callable, Optional
 
 from sundog.config.model import Cluster, Resource
 from sundog.core.cause.state_words import describe_group_state
@@ -34,7 +34,7 @@ def refuse_mixed_versions() -> ConfigProblem:
     )
 
 
-def refuse_if_pending(ledger: Ledger) -> Optional[ConfigProblem]:
+def refuse_if_pending(ledger: Ledger) -> ConfigProblem | None:
     """Return the refusal of any configuration change, if an owner has yet to finish a release."""
     for name, part in ledger.release.pending.items() if ledger.release else ():
         return ConfigProblem(
@@ -44,7 +44,7 @@ def refuse_if_pending(ledger: Ledger) -> Optional[ConfigProblem]:
     return None
 
 
-def refuse_unless_running(release: Optional[Release], ledger: Ledger) -> Optional[ConfigProblem]:
+def refuse_unless_running(release: Release | None, ledger: Ledger) -> ConfigProblem | None:
     """Return the refusal of a release that a move or a failure has overtaken. A rollback need not await a start."""
     if release is None:
         return None
@@ -63,7 +63,7 @@ def identify_released(resource: Resource) -> tuple[str, ...]:
     return resource.holds or (f"{resource.type} {resource.name}",)
 
 
-def record_release(release: Optional[Release], config_version: int, ledger: Ledger) -> Ledger:
+def record_release(release: Release | None, config_version: int, ledger: Ledger) -> Ledger:
     """Replace the record with that of a new configuration, and take the groups offline that do not stay online."""
     if release is None:
         return replace(ledger, release=None)

@@ -3,8 +3,8 @@
 The owner stops and starts the resources when it sees the ledger (daemon/groups/_partial_group.py).
 """
 
+from collections.abc import Mapping
 from dataclasses import replace
-from typing import Mapping, Optional
 
 from sundog.config.model import Cluster, Group
 from sundog.core.lead.operator_requests import RequestOutcome
@@ -19,7 +19,7 @@ from sundog.messages import msg
 from sundog.text import read_user
 
 
-def find_refusal(group: Group, name: str, is_stop: bool, ledger: Ledger) -> Optional[NotPermitted]:
+def find_refusal(group: Group, name: str, is_stop: bool, ledger: Ledger) -> NotPermitted | None:
     """Return why the resource cannot be stopped or started on request, or None."""
     label = f"{group.name}.{name}"
     resource = group.find_resource(name)
@@ -63,7 +63,7 @@ def find_refusal(group: Group, name: str, is_stop: bool, ledger: Ledger) -> Opti
     return None
 
 
-def _refuse_inseparable(group: Group, name: str) -> Optional[NotPermitted]:
+def _refuse_inseparable(group: Group, name: str) -> NotPermitted | None:
     for resource in group.resources:
         if not resource.can_stop_alone and name in group.with_dependencies([resource.name]):
             return NotPermitted(

@@ -5,8 +5,9 @@ abandoned. Every node that learns of it returns to its former vote (core/vote/fo
 earlier generation then records it too, and stops counting on the copies that the survivors may have written to.
 """
 
+from collections.abc import Sequence
 from dataclasses import replace
-from typing import NamedTuple, Optional, Sequence
+from typing import NamedTuple
 
 from sundog.core.lead import forgotten_copies
 from sundog.core.lead.forced_quorum import Survivor
@@ -30,7 +31,7 @@ class AbandonRefusal(NamedTuple):
     config_version: int = 0  # the version of the configuration to which the operator must return
 
 
-def check_abandon(ledger: Ledger, reports: Sequence[Survivor]) -> Optional[AbandonRefusal]:
+def check_abandon(ledger: Ledger, reports: Sequence[Survivor]) -> AbandonRefusal | None:
     """Return why the ledger's generation may not be abandoned, or None. `reports` are from the nodes that answer."""
     if ledger.forced is None:
         return AbandonRefusal(NOT_FORCED)

@@ -3,7 +3,7 @@
 Times are seconds on the leader's clock.
 """
 
-from typing import Iterable
+from collections.abc import Iterable
 
 from sundog.core.recovery.retries import DAY_S, NEVER, Pauses
 

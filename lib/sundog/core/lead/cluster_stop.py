@@ -6,7 +6,7 @@ groups, and none that was offline before.
 """
 
 from dataclasses import replace
-from typing import Final, Union
+from typing import Final
 
 from sundog.config.model import Cluster
 from sundog.core.cause import codes
@@ -20,7 +20,7 @@ from sundog.messages import msg
 STOPPED: Final = "stopped"
 
 
-def stop_or_start(request: Union[StopCluster, StartCluster], cluster: Cluster, ledger: Ledger) -> RequestOutcome:
+def stop_or_start(request: StopCluster | StartCluster, cluster: Cluster, ledger: Ledger) -> RequestOutcome:
     return _start(ledger) if isinstance(request, StartCluster) else _stop(cluster, ledger, not request.force)
 
 

@@ -1,6 +1,6 @@
 """Measures how long a condition has held in every plan of the leader, in seconds on its clock."""
 
-from typing import Hashable
+from collections.abc import Hashable
 
 
 class Stopwatch:

@@ -6,7 +6,6 @@ that coordinator is gone, or when a later configuration is applied.
 """
 
 from dataclasses import replace
-from typing import Union
 
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry, Ledger
@@ -25,7 +24,7 @@ def make_mark(node: str, base_version: int) -> str:
     return f"{node}/{base_version}"
 
 
-def begin_or_end(request: Union[BeginProbation, EndProbation], ledger: Ledger) -> Ledger:
+def begin_or_end(request: BeginProbation | EndProbation, ledger: Ledger) -> Ledger:
     """Return the ledger after the request, or the same ledger if nothing changes."""
     entries = {name: ledger.groups[name] for name in request.groups if name in ledger.groups}
     if isinstance(request, EndProbation):

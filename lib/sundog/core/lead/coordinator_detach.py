@@ -6,7 +6,6 @@ coordinator has armed failfast again. In between, neither silence nor the passin
 """
 
 from dataclasses import replace
-from typing import Union
 
 from sundog.core.lead.operator_requests import RequestOutcome
 from sundog.core.ledger.ledger import ONLINE, Detached, Ledger
@@ -26,7 +25,7 @@ def may_detach(node: str, boot_id: str, ledger: Ledger) -> bool:
     )
 
 
-def detach_or_attach(request: Union[DetachNode, AttachNode], ledger: Ledger) -> RequestOutcome:
+def detach_or_attach(request: DetachNode | AttachNode, ledger: Ledger) -> RequestOutcome:
     """Add or remove the node's detached record, or refuse."""
     incarnation = request.incarnation
     if incarnation is None or not join.is_member(request.node, request.boot_id, ledger):

@@ -5,7 +5,6 @@ the result, or when the group is taken offline.
 """
 
 from dataclasses import replace
-from typing import Optional
 
 from sundog.config.model import Group
 from sundog.core.cause import codes
@@ -22,7 +21,7 @@ from sundog.messages import msg
 
 
 def accept_data_loss(
-    request: AcceptDataLoss, ledger: Ledger, group: Optional[Group], nodes: group_placement.NodeConditions
+    request: AcceptDataLoss, ledger: Ledger, group: Group | None, nodes: group_placement.NodeConditions
 ) -> RequestOutcome:
     """Record the consent and start the group on the requested node, or refuse."""
     if group is None:

@@ -4,8 +4,8 @@ The core has no wall clock. While a window is open, the leader's coordinator sen
 (daemon/failback_windows.py).
 """
 
+from collections.abc import Sequence
 from dataclasses import replace
-from typing import Optional, Sequence
 
 from sundog.config.model import Cluster, Group
 from sundog.core.cause import codes
@@ -20,7 +20,7 @@ from sundog.core.recovery import _host_losses
 _STABLE_TIMEOUTS = 10  # number of timeouts for which a preferred node must be up before a failback
 
 
-def preferred_nodes(group: Group, owner: Optional[str]) -> tuple[str, ...]:
+def preferred_nodes(group: Group, owner: str | None) -> tuple[str, ...]:
     """Return the nodes to which the group would fail back from `owner`."""
     return group.nodes[: group.nodes.index(owner)] if group.failback != "manual" and owner in group.nodes else ()
 
@@ -69,7 +69,7 @@ def fail_back(view: LeaderView, draft: PlanDraft, group: Group, nodes: group_pla
         draft.put(group.name, state_transitions.begin_stop(entry, Cause(codes.FAILBACK, target), target, True))
 
 
-def choose_home(group: Group, nodes: constraints.NodeConditions, ledger: Ledger, homes: Sequence[str]) -> Optional[str]:
+def choose_home(group: Group, nodes: constraints.NodeConditions, ledger: Ledger, homes: Sequence[str]) -> str | None:
     """Return the best of these preferred nodes that can take the group now, or None."""
     if not homes:
         return None

@@ -17,7 +17,6 @@ A replicated group whose standbys are too far behind fails over when an operator
 """
 
 from dataclasses import replace
-from typing import Optional
 
 from sundog.config.model import Group, Steps
 from sundog.core.cause import codes
@@ -68,7 +67,7 @@ def _read_verdict(report: GroupReport, ledger_format: int) -> str:
 
 def plan_consented_failover(
     view: LeaderView, draft: PlanDraft, group: Group, nodes: group_placement.NodeConditions, node: str
-) -> tuple[Optional[GroupEntry], str]:
+) -> tuple[GroupEntry | None, str]:
     """Return the entry of an unhealthy group that fails over to the node at any loss, or None and the reason."""
     ledger = draft.ledger
     entry = draft.entry(group.name)
@@ -93,7 +92,7 @@ def plan_consented_failover(
     return (None, reason) if reason else (_begin_failover(consented, report, node), "")
 
 
-def find_owner_report(view: LeaderView, group: str, entry: GroupEntry) -> Optional[GroupReport]:
+def find_owner_report(view: LeaderView, group: str, entry: GroupEntry) -> GroupReport | None:
     """Return the newest report on the group from the boot that owns it."""
     peer = view.peers.peers.get(entry.owner) if entry.owner is not None else None
     beat = None if peer is None else peer.beat
@@ -195,7 +194,7 @@ def _plan_move(
     nodes: group_placement.NodeConditions,
     report: GroupReport,
     steps: Steps,
-) -> tuple[Optional[GroupEntry], str]:
+) -> tuple[GroupEntry | None, str]:
     """Return the entry of a failover within the limits, or else of a retry, or None and the reason."""
     entry = draft.entry(group.name)
     target, reason = _choose_failover_target(draft, group, entry, report, steps, nodes)
@@ -213,7 +212,7 @@ def _plan_move(
 
 def _choose_retry_target(
     view: LeaderView, draft: PlanDraft, group: Group, nodes: group_placement.NodeConditions, report: GroupReport
-) -> Optional[str]:
+) -> str | None:
     entry = draft.entry(group.name)
     ledger = draft.ledger.with_group(group.name, failure_records.drop_for_retry(entry, group.nodes))
     targets = set(group_placement.find_targets(group, nodes, ledger))
@@ -272,7 +271,7 @@ def _choose_failover_target(
     report: GroupReport,
     steps: Steps,
     nodes: group_placement.NodeConditions,
-) -> tuple[Optional[str], str]:
+) -> tuple[str | None, str]:
     """Return the target node, or None and the reason why the group stays."""
     resource = report.finding.resource
     host_fault = report.cause == failure_causes.HOST_FAULT

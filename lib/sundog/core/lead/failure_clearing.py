@@ -11,8 +11,8 @@ before. That soon exceeds the window, and the failure then expires like any othe
 clock.
 """
 
+from collections.abc import Mapping
 from dataclasses import replace
-from typing import Mapping, Optional
 from zlib import crc32
 
 from sundog.config.model import Cluster, Group
@@ -58,8 +58,8 @@ def required_evidence_s(repairs: int) -> float:
 
 
 def find_evidence(
-    failure: Failure, recheck: Optional[Recheck], group: Group, ledger: Ledger, groups: Mapping[str, Group] = {}
-) -> Optional[str]:
+    failure: Failure, recheck: Recheck | None, group: Group, ledger: Ledger, groups: Mapping[str, Group] = {}
+) -> str | None:
     """Return the evidence that the cause of the failure is gone, as text for the journal, or None if there is none."""
     if failure.cause == failure_causes.DEPENDENCY:
         failing = dependencies.first_failing(group, ledger, groups)
@@ -124,7 +124,7 @@ def _update_failure(view: LeaderView, draft: PlanDraft, chosen: Ledger, group: G
         _clear_failure(view, draft, group.name, failure, proof, min(repairs + 1, _MOST_REPAIRS))
 
 
-def _recheck_since_failure(view: LeaderView, ledger: Ledger, group: str, failure: Failure) -> Optional[Recheck]:
+def _recheck_since_failure(view: LeaderView, ledger: Ledger, group: str, failure: Failure) -> Recheck | None:
     """Return the result of the check that the node's current boot ran after this failure, if there is one."""
     peer = view.peers.peers.get(failure.node)
     member = ledger.members.get(failure.node)
@@ -142,7 +142,7 @@ def _has_booted(node: str, before: Ledger, after: Ledger) -> bool:
 
 def _with_cause(
     failure: Failure,
-    recheck: Optional[Recheck],
+    recheck: Recheck | None,
     group: Group,
     ledger: Ledger,
     groups: Mapping[str, Group],

@@ -2,7 +2,6 @@
 
 from dataclasses import replace
 from math import ceil
-from typing import Optional, Union
 
 from sundog._cautions import after_drain, stopping_groups
 from sundog.core.lead import fence_status, fencing
@@ -19,7 +18,7 @@ from sundog.durations import format_duration
 from sundog.messages import msg
 
 
-def fence_or_confirm(request: Union[FenceNode, ConfirmFence], view: LeaderView, draft: PlanDraft) -> RequestOutcome:
+def fence_or_confirm(request: FenceNode | ConfirmFence, view: LeaderView, draft: PlanDraft) -> RequestOutcome:
     """Record the request in the draft, or refuse it. A later step of the plan changes the ledger."""
     if request.node not in view.cluster.nodes:
         return _refuse(draft, msg("there is no node {node}", node=request.node), "sundog node list")
@@ -117,7 +116,7 @@ def _fence(request: FenceNode, view: LeaderView, draft: PlanDraft) -> RequestOut
     return RequestOutcome(draft.ledger, True, msg("{node} is being fenced", node=node))
 
 
-def check_confirmation(view: LeaderView, ledger: Ledger, node: str, member: Member) -> Optional[str]:
+def check_confirmation(view: LeaderView, ledger: Ledger, node: str, member: Member) -> str | None:
     """Return why an operator's confirmation that a node is off is refused, or None if nothing contradicts
     it (rule 5).
     """

@@ -5,7 +5,6 @@ clock.
 """
 
 from dataclasses import replace
-from typing import Optional
 
 from sundog.core.member.lease_expiry import BootEnd
 from sundog.core.member.membership import NEVER
@@ -65,7 +64,7 @@ class FenceTracker:
             before = self.status_of(end.node, end.boot_id)
             self.statuses[boot] = replace(before, is_fenced=True, at=now, reason=end.reason, barred=False)
 
-    def end_of(self, node: str, boot_id: str) -> Optional[BootEnd]:
+    def end_of(self, node: str, boot_id: str) -> BootEnd | None:
         return self.ends.get(boot_key(node, boot_id))
 
     def has_ended(self, now: float, node: str, boot_id: str) -> bool:
@@ -84,7 +83,7 @@ class FenceTracker:
     def is_fenced(self, node: str, boot_id: str) -> bool:
         return self.status_of(node, boot_id).is_fenced
 
-    def barred_at(self, node: str, boot_id: str) -> Optional[float]:
+    def barred_at(self, node: str, boot_id: str) -> float | None:
         """Return since when a barred boot has been granted no lease, or None if the boot is not barred."""
         course = self.status_of(node, boot_id)
         return None if is_leasable(course) else course.at

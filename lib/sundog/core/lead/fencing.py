@@ -19,7 +19,6 @@ earlier leaders do not delay its groups. An announced reset only ends the lease,
 """
 
 from dataclasses import replace
-from typing import Optional
 
 from sundog.config import lease_doubts
 from sundog.config.model import Cluster, Group
@@ -91,7 +90,7 @@ def record_traits(view: LeaderView, draft: PlanDraft, chosen: Ledger) -> None:
             draft.ledger = draft.ledger.with_member(node, replace(member, traits=traits))
 
 
-def check_fenced(node: str, group: str, ledger: Ledger, cluster: Cluster, proofs: FenceTracker) -> Optional[Cause]:
+def check_fenced(node: str, group: str, ledger: Ledger, cluster: Cluster, proofs: FenceTracker) -> Cause | None:
     """Return why an evicted member's group may not fail over yet, or None if its boot has ended or needs no proof (rule
     5).
 
@@ -105,7 +104,7 @@ def check_fenced(node: str, group: str, ledger: Ledger, cluster: Cluster, proofs
     return Cause(codes.WAITS_FOR_FENCE, node, detail=detail)
 
 
-def find_possible_owner(view: LeaderView, ledger: Ledger, group: Group) -> Optional[str]:
+def find_possible_owner(view: LeaderView, ledger: Ledger, group: Group) -> str | None:
     """Return the node that may run an offline group without this leader's knowledge, or None (rule 9).
 
     Ping targets store no ledger. A host that boots into a split therefore cannot know whether the other node has taken
@@ -249,9 +248,7 @@ def refute_wrong_device(view: LeaderView, draft: PlanDraft, node: str, member: M
         draft.effects.append(JournalMessage("FENCE-WRONG", "error", text, "", node))
 
 
-def _plan_for_evicted(
-    view: LeaderView, draft: PlanDraft, node: str, member: Member, confirmation: Optional[str]
-) -> None:
+def _plan_for_evicted(view: LeaderView, draft: PlanDraft, node: str, member: Member, confirmation: str | None) -> None:
     """Free the boot's groups if it has ended, or record what they wait for.
 
     `confirmation` is an operator's confirmation that the node is off, if there is one.

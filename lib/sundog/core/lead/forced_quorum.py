@@ -6,8 +6,8 @@ survivors elect a leader, which frees the groups of the lost nodes once their le
 vote of every voter that responds again, unless the votes stay at their site (core/vote/site_votes.py).
 """
 
+from collections.abc import Mapping, Sequence
 from dataclasses import field, replace
-from typing import Mapping, Optional, Sequence
 
 from sundog.config.model import Cluster
 from sundog.core.group import exclusive_resources
@@ -47,13 +47,13 @@ class Survivor:
     timeout_s: float
     generation: int  # the latest generation that it has heard of
     ledger: Ledger  # the newest ledger that it knows to be chosen
-    block: Optional[Block]  # the newest block that it has accepted, or has read from a quorum device
+    block: Block | None  # the newest block that it has accepted, or has read from a quorum device
     leader: str  # empty if it knows of no leader
     leaderless_s: float  # how long it has run without a leader
     lease_s: float  # the remaining time of its lease
     heard: Mapping[str, str]  # node -> a link on which that node was heard within the timeout
     answering: Mapping[str, str]  # voter -> store ID, for itself, the quorum devices that it reads, and the tie-breaker
-    former: Optional[FormerVote] = field(default=None, metadata=formats.IN_FIFTH)  # without its blocks
+    former: FormerVote | None = field(default=None, metadata=formats.IN_FIFTH)  # without its blocks
 
 
 @dataclass(frozen=True)
@@ -89,7 +89,7 @@ def lost_nodes(cluster: Cluster, ledger: Ledger, survivors: Sequence[Survivor]) 
     return tuple(sorted({*cluster.nodes, *ledger.members} - {survivor.node for survivor in survivors}))
 
 
-def check_force(cluster: Cluster, survivors: Sequence[Survivor]) -> Optional[ForceRefusal]:
+def check_force(cluster: Cluster, survivors: Sequence[Survivor]) -> ForceRefusal | None:
     """Return why these nodes may not continue without the others, or None if they may."""
     led = next((survivor for survivor in survivors if survivor.leader), None)
     if led is not None:

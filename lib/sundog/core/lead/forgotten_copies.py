@@ -1,7 +1,7 @@
 """Removes from the ledger what it can no longer know about the copies of replicated datasets (rule 21)."""
 
+from collections.abc import Collection
 from dataclasses import replace
-from typing import Collection
 
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause

@@ -4,8 +4,8 @@ Earlier versions take a group's reason from the text after the first ": ", so no
 separator.
 """
 
+from collections.abc import Mapping
 from dataclasses import replace
-from typing import Mapping, Optional
 
 from sundog._cautions import after_drain
 from sundog.core.cause import codes
@@ -185,7 +185,7 @@ def _group_entry(code: str, severity: str, text: str, name: str, entry: GroupEnt
     return JournalMessage(code, severity, text, name, entry.owner or "", entry.cause)
 
 
-def _without_incarnation(member: Optional[Member]) -> Optional[Member]:
+def _without_incarnation(member: Member | None) -> Member | None:
     """Return the member without its incarnation, so that a coordinator restart is not logged as a join."""
     return None if member is None else replace(member, incarnation=0)
 

@@ -8,8 +8,8 @@ waits for the lease to expire.
 
 import math
 from collections import defaultdict
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
-from typing import Iterable, Mapping, Optional
 
 from sundog.config.model import Cluster
 from sundog.core.lead import fencing, journal_entries, ledger_planner, ledger_size, vote_handover
@@ -76,9 +76,9 @@ class Leadership:
         self._out = out
         self._requests: dict[str, tuple[str, RequestEnvelope]] = {}  # for the next plan, by ID, each with its node
         self.queries: list[tuple[str, RequestEnvelope]] = []  # requests that need no plan, each with its node
-        self._load: Optional[tuple[Cluster, LoadIndex]] = None  # the index, and the configuration that it was made from
+        self._load: tuple[Cluster, LoadIndex] | None = None  # the index, and the configuration that it was made from
         self._replies: dict[str, Told] = {}  # the latest ones by ID, for requests that are repeated
-        self._pending: Optional[PlanDraft] = None  # the plan whose ledger is proposed, and not chosen yet
+        self._pending: PlanDraft | None = None  # the plan whose ledger is proposed, and not chosen yet
         self._awaited: dict[str, float] = {}  # node -> when it last sent us a heartbeat, or was asked to
         self._unanswered = early  # heartbeats that await a lease
         self._withheld: dict[str, PendingHeartbeat] = {}  # by node: its lease waits until a standby is dropped
@@ -228,8 +228,8 @@ class Leadership:
         present: VoterPresence,
         fork: SplitBrainView,
         configured_s: float,
-        measure: Optional[ledger_size.Measure] = None,
-    ) -> Optional[Ledger]:
+        measure: ledger_size.Measure | None = None,
+    ) -> Ledger | None:
         """Return the ledger to propose now, or None if the chosen ledger needs no change."""
         self.dirty = False
         self._leaving = vote_handover.track_shutdowns(now, peers, self._leaving)

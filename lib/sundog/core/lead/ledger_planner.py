@@ -6,9 +6,9 @@ failovers, failbacks and drains. Each step changes a draft, and all changes of o
 version. This module keeps no state.
 """
 
+from collections.abc import Mapping
 from dataclasses import replace
 from functools import partial
-from typing import Mapping, Optional
 
 from sundog.config.model import Group
 from sundog.core.cause import codes
@@ -529,7 +529,7 @@ def _evict_silent_nodes(view: LeaderView, draft: PlanDraft) -> None:
         draft.ledger = draft.ledger.with_member(node, replace(member, joined=False))
 
 
-def _is_unready(view: LeaderView, ledger: Ledger, name: str, target: Optional[str]) -> bool:
+def _is_unready(view: LeaderView, ledger: Ledger, name: str, target: str | None) -> bool:
     """Return whether the target of a move has turned out not to be ready, or to lose an application.
 
     Placement avoids that target until the repair, so no pause is due.

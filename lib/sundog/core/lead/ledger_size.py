@@ -8,8 +8,8 @@ for the descriptions of programs, with which standbys compare their own, and for
 
 import hashlib
 from collections import Counter
+from collections.abc import Callable
 from dataclasses import replace
-from typing import Callable
 
 from sundog.config.model import Cluster
 from sundog.core.cause.codes import Cause

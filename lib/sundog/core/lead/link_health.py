@@ -7,7 +7,7 @@ interval, and greets one of the other nodes in turn. Every pair of nodes therefo
 A frame that has come through another node or a quorum device shows that its sender is alive, but not that a link works.
 """
 
-from typing import Iterator, Mapping, Optional
+from collections.abc import Iterator, Mapping
 
 from sundog.config.model import Cluster
 from sundog.config.sections import heartbeat_links
@@ -36,7 +36,7 @@ class LinkMonitor:
         self.me = me
         self.lost: dict[LinkKey, float] = {}  # lost since when; NEVER if not heard since this coordinator started
         self.lost_disk_heartbeats: Mapping[LinkKey, float] = {}  # the same for disk heartbeats; set by the coordinator
-        self._began_at: Optional[float] = None
+        self._began_at: float | None = None
         self._next_check_at = NEVER
         self._heard_at: dict[str, float] = {}  # peer -> its last frame on any link, as of the last check
         self._returned_at: dict[str, float] = {}  # peer -> when it was heard again after a silence on all links
@@ -65,7 +65,7 @@ class LinkMonitor:
         known = {(node, link) for node, links in self.links_by_peer.items() for link in links}
         self.lost = {peer_link: since for peer_link, since in self.lost.items() if peer_link in known}
 
-    def next_to_greet(self, leader: Optional[str]) -> Optional[str]:
+    def next_to_greet(self, leader: str | None) -> str | None:
         """Return the peer to greet next. The leader greets no peer, because every node sends it heartbeats."""
         others = [node for node in self.links_by_peer if node != leader]
         if leader == self.me or not others:
@@ -148,7 +148,7 @@ class LinkMonitor:
             for (peer, link), since in (*self.lost.items(), *self.lost_disk_heartbeats.items())
         }
 
-    def find_carrier(self, now: float, peers: Membership, peer: str) -> Optional[str]:
+    def find_carrier(self, now: float, peers: Membership, peer: str) -> str | None:
         """Return the node or quorum device through which the peer is heard, if no link has brought its frames for long.
 
         Of several, this is the first by name, so that the result does not change with every frame.

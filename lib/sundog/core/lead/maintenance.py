@@ -4,8 +4,8 @@ A suspension does not weaken the protection against split brain, because owners 
 keeps the leader from stopping or placing a group. So no suspension, however long, can make a group run twice.
 """
 
+from collections.abc import Callable, Mapping
 from dataclasses import replace
-from typing import Callable, Mapping, Optional, Union
 
 from sundog.config.model import Cluster, Group
 from sundog.core.cause import codes
@@ -49,7 +49,7 @@ _VACATE_PAUSE_S = 30.0
 
 
 def begin_or_end(
-    request: Union[BeginMaintenance, EndMaintenance],
+    request: BeginMaintenance | EndMaintenance,
     cluster: Cluster,
     ledger: Ledger,
     nodes: group_placement.NodeConditions,
@@ -142,7 +142,7 @@ def shorten_removal_backoff(view: LeaderView, draft: PlanDraft) -> None:
     )
 
 
-def _find_rest(request: EndMaintenance, old: MaintenanceRecord, ledger: Ledger) -> Optional[MaintenanceRecord]:
+def _find_rest(request: EndMaintenance, old: MaintenanceRecord, ledger: Ledger) -> MaintenanceRecord | None:
     """Return the record that the request leaves. With `expired_at`, one that was set later with another end stays."""
     if request.expired_at is not None:
         return _suspensions.expire_suspensions(old, request.expired_at)
@@ -311,9 +311,7 @@ def move_next_group(
     return ledger
 
 
-def _choose_target(
-    cluster: Cluster, group: Group, nodes: group_placement.NodeConditions, ledger: Ledger
-) -> Optional[str]:
+def _choose_target(cluster: Cluster, group: Group, nodes: group_placement.NodeConditions, ledger: Ledger) -> str | None:
     """Return the group's best node. If a patch run has yet to drain that node, prefer another one at the same site."""
     nodes = constraints.assume_switchover(nodes)
     target = group_placement.choose_target(group, nodes, ledger)

@@ -5,8 +5,8 @@ alone. Proof that the peer is off rules out a second copy, but says nothing abou
 Nor does its return, if it has lost the split brain and discarded its ledger.
 """
 
+from collections.abc import Iterable
 from dataclasses import replace
-from typing import Iterable
 
 from sundog.core.lead import forgotten_copies
 from sundog.core.lead.planning_types import LeaderView, PlanDraft

@@ -8,8 +8,8 @@ The leader keeps a departure in memory only, and only while the request is repea
 coordinator dies, the node takes groups and votes again, because the configuration still says so.
 """
 
+from collections.abc import Sequence
 from dataclasses import replace
-from typing import Optional, Sequence
 
 from sundog.core.cause import codes
 from sundog.core.cause.state_words import describe_group_state
@@ -63,7 +63,7 @@ def prepare_removal(
     draft: PlanDraft,
     nodes: group_placement.NodeConditions,
     present: voter_changes.VoterPresence,
-    refused: Optional[RequestOutcome],
+    refused: RequestOutcome | None,
 ) -> RequestOutcome:
     """Take the next step of a removal. The reply's text says what the nodes still have; it is empty when they can be
     removed.
@@ -124,7 +124,7 @@ def prepare_removal(
     return RequestOutcome(ledger, True, msg("{node} votes", node=", ".join(voting)) + waits if voting else "")
 
 
-def refuse_if_unfenced(going: Sequence[str], ledger: Ledger) -> Optional[RequestOutcome]:
+def refuse_if_unfenced(going: Sequence[str], ledger: Ledger) -> RequestOutcome | None:
     """Return a refusal if one of the nodes is down and may still run groups, else None.
 
     Waiting would not resolve that.
@@ -163,7 +163,7 @@ def _check_votes(
     view: LeaderView,
     ledger: Ledger,
     present: voter_changes.VoterPresence,
-) -> Optional[RequestOutcome]:
+) -> RequestOutcome | None:
     """Check the remaining voters, and the final request as it will be judged when the nodes are empty."""
     left = site_votes.wanted_names(view.cluster, ledger, going)
     reason = voter_changes.check_configuration(ledger, left, present.answering)
@@ -181,7 +181,7 @@ def _check_votes(
     return None if final.ok else final
 
 
-def _check_replicas(going: Sequence[str], moving: Sequence[str], ledger: Ledger) -> Optional[RequestOutcome]:
+def _check_replicas(going: Sequence[str], moving: Sequence[str], ledger: Ledger) -> RequestOutcome | None:
     """Return a refusal if the last writes of an offline group would leave the cluster with one of the nodes."""
     for node in going:
         for name in forgotten_copies.sole_source_groups(node, ledger):
@@ -202,7 +202,7 @@ def _check_replicas(going: Sequence[str], moving: Sequence[str], ledger: Ledger)
 
 def _check_groups(
     moving: list[str], view: LeaderView, staying: group_placement.NodeConditions, ledger: Ledger
-) -> Optional[RequestOutcome]:
+) -> RequestOutcome | None:
     """Return a refusal if one of the groups cannot move to a remaining node, else None."""
     for name in moving:
         entry = ledger.groups[name]

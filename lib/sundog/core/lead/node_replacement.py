@@ -6,7 +6,6 @@ new installation has a new store ID, which core/vote/voter_changes.py adds by an
 """
 
 from dataclasses import replace
-from typing import Optional
 
 from sundog.core.lead import fence_requests, forgotten_copies, node_removal
 from sundog.core.lead.operator_requests import RequestOutcome
@@ -47,7 +46,7 @@ def replace_node(request: ReplaceNode, base_digest: str, view: LeaderView, ledge
     )
 
 
-def _check_replacement(node: str, view: LeaderView, ledger: Ledger) -> Optional[RequestOutcome]:
+def _check_replacement(node: str, view: LeaderView, ledger: Ledger) -> RequestOutcome | None:
     if node not in view.cluster.nodes:
         return RequestOutcome(
             ledger,

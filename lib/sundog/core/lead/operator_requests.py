@@ -5,8 +5,9 @@ phrases must stay: "there is no group" at the start, "is no request", and "it is
 that begins with "group NAME".
 """
 
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
-from typing import Any, Callable, Iterable, Mapping, Optional, Union
+from typing import Any
 
 from sundog.config.model import Group
 from sundog.core.cause import codes
@@ -63,7 +64,7 @@ class RequestOutcome:
     ok: bool
     text: str
     remedy: str = ""
-    findings: Optional[Findings] = None
+    findings: Findings | None = None
     code: str = ""  # the error code of a refusal
 
 
@@ -75,7 +76,7 @@ def answer_query(request: LeaderRequest, ledger: Ledger, findings: Findings) -> 
 
 
 def handle_group_request(
-    request: GroupRequest, ledger: Ledger, group: Optional[Group], nodes: group_placement.NodeConditions
+    request: GroupRequest, ledger: Ledger, group: Group | None, nodes: group_placement.NodeConditions
 ) -> RequestOutcome:
     """Carry out a request for one group. The outcome has the same ledger if it is refused or changes nothing."""
     entry = ledger.groups.get(request.group, GroupEntry())
@@ -96,7 +97,7 @@ def handle_group_request(
     )
 
 
-def _is_node_named_by_operator(request: Union[OnlineGroup, MoveGroup]) -> bool:
+def _is_node_named_by_operator(request: OnlineGroup | MoveGroup) -> bool:
     """A coordinator that restarts a group for a new configuration names the node by itself."""
     is_automatic = isinstance(request, OnlineGroup) and (request.restarter or request.avoids_manual_standby)
     return bool(request.node) and not is_automatic
@@ -247,7 +248,7 @@ def removal_obstacle(node: str, ledger: Ledger) -> str:
     return msg("{node} votes", node=node) if node in ledger.voter_names else ""
 
 
-def _refuse_removal(nodes: Iterable[str], ledger: Ledger) -> Optional[RequestOutcome]:
+def _refuse_removal(nodes: Iterable[str], ledger: Ledger) -> RequestOutcome | None:
     """Return the refusal of a configuration without these nodes, or None.
 
     A removed node has no lease, vote or fence device.
@@ -265,7 +266,7 @@ def _refuse_removal(nodes: Iterable[str], ledger: Ledger) -> Optional[RequestOut
     )
 
 
-def refuse_if_active(groups: Iterable[str], ledger: Ledger) -> Optional[RequestOutcome]:
+def refuse_if_active(groups: Iterable[str], ledger: Ledger) -> RequestOutcome | None:
     """Return the refusal of a configuration that changes the resources of these groups, or None if all are offline."""
     active = [name for name in groups if ledger.groups.get(name, GroupEntry()).state != OFFLINE]
     return (
@@ -287,7 +288,7 @@ def refuse_if_active(groups: Iterable[str], ledger: Ledger) -> Optional[RequestO
 def _take_offline(
     request: OfflineGroup,
     ledger: Ledger,
-    group: Optional[Group],
+    group: Group | None,
     entry: GroupEntry,
     nodes: group_placement.NodeConditions,
 ) -> RequestOutcome:
@@ -472,7 +473,7 @@ def _start_despite_silent_site(
 
 
 def _switch_over(
-    request: Union[MoveGroup, HandOverGroup],
+    request: MoveGroup | HandOverGroup,
     ledger: Ledger,
     group: Group,
     entry: GroupEntry,
@@ -512,14 +513,14 @@ def _switch_over(
     return RequestOutcome(_with_entry(ledger, request.group, entry, new), True, text)
 
 
-def _choose_target(named: str, group: Group, nodes: group_placement.NodeConditions, ledger: Ledger) -> Optional[str]:
+def _choose_target(named: str, group: Group, nodes: group_placement.NodeConditions, ledger: Ledger) -> str | None:
     if named:
         return None if group_placement.objection(group, named, nodes, ledger) else named
     return group_placement.choose_target(group, nodes, ledger)
 
 
 def _refuse_switchover(
-    request: Union[MoveGroup, HandOverGroup], ledger: Ledger, group: Group, nodes: group_placement.NodeConditions
+    request: MoveGroup | HandOverGroup, ledger: Ledger, group: Group, nodes: group_placement.NodeConditions
 ) -> RequestOutcome:
     lenient = constraints.assume_consent(nodes)
     if target := _choose_target(request.node, group, lenient, ledger):
@@ -622,9 +623,7 @@ def _refuse_unknown(
     )
 
 
-def _refuse_placement(
-    request: Union[OnlineGroup, MoveGroup, HandOverGroup], ledger: Ledger, reason: str
-) -> RequestOutcome:
+def _refuse_placement(request: OnlineGroup | MoveGroup | HandOverGroup, ledger: Ledger, reason: str) -> RequestOutcome:
     target = request.node or msg("any other node")
     return RequestOutcome(
         ledger,

@@ -1,8 +1,8 @@
 """The input (`LeaderView`) and the output (`PlanDraft`) of the leader's planning."""
 
 from collections import defaultdict
+from collections.abc import Mapping
 from dataclasses import field
-from typing import Mapping, Optional
 
 from sundog.config.model import Cluster
 from sundog.core.lead import split_brain
@@ -32,7 +32,7 @@ class Departure:
     asked_at: float
     groups: tuple[str, ...]  # the groups that it has owned since the removal began
     empty: bool = False  # all of them run elsewhere, so its vote can be removed
-    blocked_at: Optional[float] = None  # since when the removal has been blocked
+    blocked_at: float | None = None  # since when the removal has been blocked
 
 
 @dataclass(frozen=True)
@@ -60,7 +60,7 @@ class LeaderView:
     cold_start: ColdStart = field(default_factory=ColdStart)
     #: The configuration, ledger and node conditions of the last placement that changed nothing.
     unchanged_inputs: list[object] = field(default_factory=list)
-    load: Optional[LoadIndex] = None  # derived from `cluster`, and kept between plans
+    load: LoadIndex | None = None  # derived from `cluster`, and kept between plans
     departures: dict[str, Departure] = field(default_factory=dict)  # by node, kept between plans
     # how long each condition has held that must last before the leader acts, such as the evidence of a repair
     evidence: Stopwatch = field(default_factory=Stopwatch)
@@ -86,7 +86,7 @@ class LeaderView:
             for node, peer in self.peers.peers.items()
         }
 
-    def have_earlier_leases_expired(self, ledger: Ledger, node: Optional[str] = None) -> bool:
+    def have_earlier_leases_expired(self, ledger: Ledger, node: str | None = None) -> bool:
         """Return whether every lease that an earlier leader granted, to this node or to any, has expired."""
         return self.now >= lease_expiry.leases_expire_at(NEVER, self.led_at, ledger.wait_s(self.cluster.timing, node))
 

@@ -5,8 +5,8 @@ knows that the copy had later rounds. No position exceeds its own node's report,
 rewind. The node compares its copy with the position, and so does the start method.
 """
 
+from collections.abc import Mapping
 from dataclasses import replace
-from typing import Mapping
 
 from sundog.config.model import LEDGER_ROOM_GROUPS, REPLICATED_GROUP_WEIGHT
 from sundog.core.lead.planning_types import LeaderView, PlanDraft

@@ -4,8 +4,8 @@ The record follows the configuration, gets its first source from a comparison of
 each final round. core/lead/replica_standbys.py keeps it up to date while the group is active.
 """
 
+from collections.abc import Callable, Container
 from dataclasses import replace
-from typing import Callable, Container, Optional
 
 from sundog.config.model import Group
 from sundog.core.cause import codes
@@ -72,7 +72,7 @@ def with_repeated_finals(before: Ledger, ledger: Ledger, has_reported: Callable[
     return ledger
 
 
-def member_beat(view: LeaderView, ledger: Ledger, node: str, group: str) -> Optional[ReplicaBeat]:
+def member_beat(view: LeaderView, ledger: Ledger, node: str, group: str) -> ReplicaBeat | None:
     """Return a member's newest report on the group's replica, if it is about the group's present epoch."""
     peer = view.peers.peers.get(node)
     member = ledger.members.get(node)
@@ -97,7 +97,7 @@ def reported_copies(view: LeaderView, ledger: Ledger, group: str) -> dict[str, L
     return {node: beat.copy for node, beat in beats.items() if beat is not None and beat.copy is not None}
 
 
-def put_record(draft: PlanDraft, group: str, record: Optional[ReplicaRecord]) -> None:
+def put_record(draft: PlanDraft, group: str, record: ReplicaRecord | None) -> None:
     if record != draft.entry(group).replica:
         draft.put(group, replace(draft.entry(group), replica=record))
 

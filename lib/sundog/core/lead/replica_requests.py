@@ -1,7 +1,6 @@
 """Carries out the operators' requests for replicated groups: pause, resume, restore, and accept a loss (rule 18)."""
 
 from dataclasses import replace
-from typing import Optional
 
 from sundog.config.model import Group
 from sundog.core.cause import codes
@@ -19,7 +18,7 @@ from sundog.core.replica import data_placement
 from sundog.messages import msg
 
 
-def pause_or_resume(request: PauseReplica, ledger: Ledger, group: Optional[Group]) -> RequestOutcome:
+def pause_or_resume(request: PauseReplica, ledger: Ledger, group: Group | None) -> RequestOutcome:
     """Record that the scheduled rounds stop or go on, or refuse."""
     name = request.group
     entry = ledger.groups.get(name, NEW_ENTRY)
@@ -37,7 +36,7 @@ def pause_or_resume(request: PauseReplica, ledger: Ledger, group: Optional[Group
 
 
 def accept_replica_loss(
-    request: AcceptDataLoss, ledger: Ledger, group: Optional[Group], nodes: group_placement.NodeConditions
+    request: AcceptDataLoss, ledger: Ledger, group: Group | None, nodes: group_placement.NodeConditions
 ) -> RequestOutcome:
     """Record the consent to one start on the node's copy, or refuse. The reply states an upper bound of the loss."""
     name = request.group
@@ -107,7 +106,7 @@ def accept_loss_or_fail_over(
 
 
 def restore_kept_data(
-    request: RestoreKeptData, ledger: Ledger, group: Optional[Group], nodes: group_placement.NodeConditions
+    request: RestoreKeptData, ledger: Ledger, group: Group | None, nodes: group_placement.NodeConditions
 ) -> RequestOutcome:
     """Move the group to the node with the consent to one start on its kept data, or refuse."""
     name = request.group
@@ -155,7 +154,7 @@ def _refuse_node(name: str, node: str, ledger: Ledger, objection: str) -> Reques
     )
 
 
-def _refuse_unreplicated(name: str, ledger: Ledger, group: Optional[Group]) -> RequestOutcome:
+def _refuse_unreplicated(name: str, ledger: Ledger, group: Group | None) -> RequestOutcome:
     if group is None:
         return RequestOutcome(
             ledger,

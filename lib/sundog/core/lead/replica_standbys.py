@@ -4,9 +4,9 @@ Both lists follow the owner's heartbeats, never the leader's clock. An owner tha
 they are, and the standbys that are in step then may take over. core/replica/lag_bound.py has the argument.
 """
 
+from collections.abc import Iterator
 from dataclasses import replace
 from math import inf
-from typing import Iterator, Optional
 
 from sundog.core.lead import replica_records
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
@@ -78,7 +78,7 @@ def find_failing_copies(view: LeaderView, ledger: Ledger) -> Iterator[tuple[str,
                 yield name, node, objection
 
 
-def _slow_round_objection(view: LeaderView, name: str, source: str, node: str, lag: Optional[StandbyLag]) -> str:
+def _slow_round_objection(view: LeaderView, name: str, source: str, node: str, lag: StandbyLag | None) -> str:
     """Judge only rounds that follow each other without a pause, because a catch-up may shorten the others."""
     group = view.cluster.groups.get(name)
     if group is None or group.replica is None or lag is None or lag.fault:
@@ -96,7 +96,7 @@ def _judge_standbys(
     name: str,
     record: ReplicaRecord,
     beat: LastHeartbeat,
-    before: Optional[GroupEntry],
+    before: GroupEntry | None,
     unanswered_s: float,
 ) -> ReplicaRecord:
     """`before` is the chosen entry, if it has the same epoch and no shorter leases."""
@@ -133,7 +133,7 @@ def _judge_standbys(
     )
 
 
-def _may_postpone_drop(before: Optional[GroupEntry], record: ReplicaRecord, node: str) -> bool:
+def _may_postpone_drop(before: GroupEntry | None, record: ReplicaRecord, node: str) -> bool:
     """Return whether every lease of this epoch has kept the standby within its present bound (claim 166)."""
     if before is None or before.replica is None or before.state not in (ONLINE, STOPPING):
         return False
@@ -178,7 +178,7 @@ def _lag_for_joining_s(
 
 
 def _describe_changes(
-    view: LeaderView, ledger: Ledger, name: str, old: ReplicaRecord, beat: Optional[LastHeartbeat]
+    view: LeaderView, ledger: Ledger, name: str, old: ReplicaRecord, beat: LastHeartbeat | None
 ) -> list[JournalMessage]:
     entry = ledger.groups[name]
     new = entry.replica
@@ -216,7 +216,7 @@ def _describe_changes(
     return messages
 
 
-def _describe_lag(record: ReplicaRecord, node: str, lag: Optional[StandbyLag]) -> str:
+def _describe_lag(record: ReplicaRecord, node: str, lag: StandbyLag | None) -> str:
     if record.paused:
         return msg("replication is paused")
     if lag is not None and lag.fault:

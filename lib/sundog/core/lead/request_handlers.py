@@ -4,8 +4,9 @@ A handler returns the reply together with the ledger after the request. It may a
 view, which later steps of the plan act on. QueryStandbys has no handler here, because it is answered without a plan.
 """
 
+from collections.abc import Callable, Mapping
 from dataclasses import replace
-from typing import Any, Callable, Mapping, Optional, Union
+from typing import Any
 
 from sundog.core.cause.state_words import describe_check_remedy
 from sundog.core.group import exclusive_resources
@@ -178,7 +179,7 @@ def _switch_resource(request: SwitchResource, context: RequestContext) -> Reques
     return _resource_stops.switch_resource(request, context.view.cluster, context.ledger)
 
 
-def _stop_or_start_cluster(request: Union[StopCluster, StartCluster], context: RequestContext) -> RequestOutcome:
+def _stop_or_start_cluster(request: StopCluster | StartCluster, context: RequestContext) -> RequestOutcome:
     return cluster_stop.stop_or_start(request, context.view.cluster, context.ledger)
 
 
@@ -209,18 +210,18 @@ def _change_rights(request: ChangeRights, context: RequestContext) -> RequestOut
     return user_rights.change_rights(request, context.view.cluster, context.ledger)
 
 
-def _change_probation(request: Union[BeginProbation, EndProbation], context: RequestContext) -> RequestOutcome:
+def _change_probation(request: BeginProbation | EndProbation, context: RequestContext) -> RequestOutcome:
     return RequestOutcome(config_change_probation.begin_or_end(request, context.ledger), True, "")
 
 
-def _check_new_members(nodes: tuple[str, ...], context: RequestContext) -> Optional[RequestOutcome]:
+def _check_new_members(nodes: tuple[str, ...], context: RequestContext) -> RequestOutcome | None:
     """Return the refusal of a configuration with exactly these nodes, or None."""
     return _check_node_versions(context.view, context.ledger, nodes) or _check_removed_nodes_clean(
         context.view, context.ledger, nodes
     )
 
 
-def _check_node_versions(view: LeaderView, ledger: Ledger, nodes: tuple[str, ...]) -> Optional[RequestOutcome]:
+def _check_node_versions(view: LeaderView, ledger: Ledger, nodes: tuple[str, ...]) -> RequestOutcome | None:
     """Return a refusal if a node may run a version that does not support adding and removing nodes, else None.
 
     An absent node matters if a node is being added. If it returned and became the leader, it would neither hear the new
@@ -247,7 +248,7 @@ def _check_node_versions(view: LeaderView, ledger: Ledger, nodes: tuple[str, ...
     )
 
 
-def _check_removed_nodes_clean(view: LeaderView, ledger: Ledger, nodes: tuple[str, ...]) -> Optional[RequestOutcome]:
+def _check_removed_nodes_clean(view: LeaderView, ledger: Ledger, nodes: tuple[str, ...]) -> RequestOutcome | None:
     """Return a refusal if a node to be removed has, or may have, an active group that is not assigned to it, else None.
 
     The cluster ignores a removed node, so the group would start a second time elsewhere.
@@ -311,11 +312,11 @@ def _replace_node(request: ReplaceNode, context: RequestContext) -> RequestOutco
     return node_replacement.replace_node(request, context.base_digest, context.view, context.ledger)
 
 
-def _detach_or_attach(request: Union[DetachNode, AttachNode], context: RequestContext) -> RequestOutcome:
+def _detach_or_attach(request: DetachNode | AttachNode, context: RequestContext) -> RequestOutcome:
     return coordinator_detach.detach_or_attach(request, context.ledger)
 
 
-def _fence_or_confirm(request: Union[FenceNode, ConfirmFence], context: RequestContext) -> RequestOutcome:
+def _fence_or_confirm(request: FenceNode | ConfirmFence, context: RequestContext) -> RequestOutcome:
     return fence_requests.fence_or_confirm(request, context.view, context.draft)
 
 
@@ -343,7 +344,7 @@ def _record_patch_run(request: RecordPatchRun, context: RequestContext) -> Reque
     return RequestOutcome(replace(ledger, patch=request.run), True, "")
 
 
-def _change_timeouts(request: Union[StretchTimeouts, ResetTimeouts], context: RequestContext) -> RequestOutcome:
+def _change_timeouts(request: StretchTimeouts | ResetTimeouts, context: RequestContext) -> RequestOutcome:
     return timeout_change.change_multiplier(request, context.view.cluster, context.ledger)
 
 

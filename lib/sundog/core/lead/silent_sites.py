@@ -10,8 +10,8 @@ A group stops waiting for a site when none of its nodes there is unheard. For th
 node is enough, as in a cluster without sites. A group that has kept running never waits.
 """
 
+from collections.abc import Mapping
 from dataclasses import replace
-from typing import Mapping, Optional
 
 from sundog.config.model import Cluster, Group
 from sundog.core.cause import codes
@@ -28,7 +28,7 @@ class SiteWait:
 
     def __init__(self, follows_break: bool = False) -> None:
         self._is_break_unrecorded = follows_break
-        self._inherited: Optional[Ledger] = None  # as it was before this leader recorded a break
+        self._inherited: Ledger | None = None  # as it was before this leader recorded a break
 
     def update(self, cluster: Cluster, ledger: Ledger, peers: Membership) -> Ledger:
         """Return the ledger with the waits that apply now. Call this before the plan admits any node."""

@@ -4,8 +4,8 @@ The leader has no request for a whole site. A plan tries its requests for single
 order in which the groups start. So it obeys every placement rule, and counts the room that earlier groups have taken.
 """
 
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
-from typing import Collection, Iterable, Mapping, Optional
 
 from sundog.config.model import Cluster, Group
 from sundog.core.cause import codes
@@ -40,10 +40,10 @@ class SiteStep:
 
     group: str
     action: str
-    target: Optional[str] = None
+    target: str | None = None
     reason: str = ""
     # If writes may be lost: the time of the last round that is kept, in seconds since 1970, or 0 if that is unknown.
-    loses_after: Optional[int] = None
+    loses_after: int | None = None
 
 
 def plan_switchover(cluster: Cluster, site: str, nodes: NodeConditions, ledger: Ledger) -> list[SiteStep]:

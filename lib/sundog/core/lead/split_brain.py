@@ -10,8 +10,8 @@ While a node is alone, it also holds back any group whose floating IP address st
 be running that group.
 """
 
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import field, replace
-from typing import Iterable, Mapping, Sequence
 
 from sundog.config.model import Cluster
 from sundog.core.cause import codes

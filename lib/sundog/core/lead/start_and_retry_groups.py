@@ -1,7 +1,6 @@
 """Starts the groups for which placement has chosen a node, and retries groups that have failed on all their nodes."""
 
 from dataclasses import replace
-from typing import Optional
 
 from sundog.config.model import Group
 from sundog.core.cause import codes
@@ -121,7 +120,7 @@ def _retry_failed_group(
 
 def _choose_disruptive_retry(
     view: LeaderView, draft: PlanDraft, group: Group, nodes: group_placement.NodeConditions
-) -> Optional[ranking.NodeChoice]:
+) -> ranking.NodeChoice | None:
     """Return the retry that is due on a node for which other groups must stop or move, or None."""
     entry = draft.entry(group.name)
     if _host_losses.has_lost_host_by_stop(entry):

@@ -9,7 +9,6 @@ its coordinator disabled. The record ends only when the node withdraws it, or wh
 """
 
 from dataclasses import replace
-from typing import Optional
 
 from sundog.core.cause.state_words import describe_check_remedy
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
@@ -49,7 +48,7 @@ def update_strays(view: LeaderView, draft: PlanDraft, chosen: Ledger) -> None:
         draft.put(name, replace(draft.entry(name), strays=recorded))
 
 
-def current_reports(view: LeaderView, ledger: Ledger, node: str) -> Optional[tuple[StrayReport, ...]]:
+def current_reports(view: LeaderView, ledger: Ledger, node: str) -> tuple[StrayReport, ...] | None:
     """Return the strays that the node's present boot reports, or None if this leader has no current report."""
     peer = view.peers.peers.get(node)
     boot_id = ledger.members[node].boot_id

@@ -10,8 +10,8 @@ shrink in the same order. The owner confirms that its long lease is gone, so tha
 have to wait for the expiry.
 """
 
+from collections.abc import Container
 from dataclasses import replace
-from typing import Container, Optional, Union
 
 from sundog.config import start_stop_timeouts
 from sundog.config.model import Cluster
@@ -37,9 +37,7 @@ from sundog.core.vote import voters
 from sundog.messages import msg
 
 
-def change_multiplier(
-    request: Union[StretchTimeouts, ResetTimeouts], cluster: Cluster, ledger: Ledger
-) -> RequestOutcome:
+def change_multiplier(request: StretchTimeouts | ResetTimeouts, cluster: Cluster, ledger: Ledger) -> RequestOutcome:
     """Set or end the timeout multiplier of a group or of the cluster, or refuse."""
     if request.group and request.group not in cluster.groups:
         return RequestOutcome(
@@ -98,7 +96,7 @@ def update_timeouts(view: LeaderView, draft: PlanDraft, chosen: Ledger, agreed: 
                 if not name or name in view.cluster.groups
             },
         )
-    timeouts: Optional[Timeouts] = ledger.timeouts
+    timeouts: Timeouts | None = ledger.timeouts
     applied = bool(chosen.config_version) and ledger.config_digest != chosen.config_digest
     if timeouts is None:
         # Any new configuration may have a different timeout, and the nodes activate it one by one.

@@ -9,7 +9,7 @@ Nodes that shut down together also exit together, after the last stop. A power f
 only the nodes' own votes can be relied on to record that stop.
 """
 
-from typing import Iterable, Mapping
+from collections.abc import Iterable, Mapping
 
 from sundog.config.model import Group
 from sundog.core.lead import fence_requests

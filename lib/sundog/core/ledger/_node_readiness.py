@@ -7,8 +7,8 @@ node must say in every format, such as the format itself. Anything else belongs 
 The same entries travel in `Findings.unfit` and in the report for a site's takeover. No other module knows the keys.
 """
 
+from collections.abc import Collection, Container, Iterable, Mapping
 from dataclasses import replace
-from typing import Collection, Container, Iterable, Mapping, Optional
 
 from sundog.core.cause.truncation import MAX_REASON_LENGTH, truncate_with_remedy
 from sundog.core.ledger._start_facts import StartFacts
@@ -52,7 +52,7 @@ class NodeReadiness:
     traits: tuple[str, ...]  # of the host, as in config/lease_doubts.py
 
     @property
-    def shutdown_reason(self) -> Optional[str]:
+    def shutdown_reason(self) -> str | None:
         return self.entries.get(SHUTDOWN_MARK)
 
     def with_reasons(self, reasons: Mapping[str, str]) -> "NodeReadiness":
@@ -81,7 +81,7 @@ class NodeReadiness:
         return type(other) is NodeReadiness and self.entries == other.entries
 
 
-def decode_readiness(entries: Entries, previous: Optional[NodeReadiness] = None) -> NodeReadiness:
+def decode_readiness(entries: Entries, previous: NodeReadiness | None = None) -> NodeReadiness:
     """Decode a node's entries. A node without objections repeats itself, and keeps its `previous` record.
 
     Other records are not kept, because equal entries may differ in their order and in the IDs of their messages.

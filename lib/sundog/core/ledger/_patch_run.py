@@ -4,8 +4,8 @@ The core decides nothing about a run. It stores the record, and keeps groups fro
 The coordinator of the node whose turn it is carries the steps out (daemon/_patching/).
 """
 
+from collections.abc import Mapping
 from dataclasses import field
-from typing import Mapping, Optional
 
 from sundog.core.ledger import formats
 from sundog.records import dataclass
@@ -68,11 +68,11 @@ class PatchRun:
         return self.nodes[self.nodes.index(self.node) :]
 
 
-def find_running(run: Optional[PatchRun]) -> Optional[PatchRun]:
+def find_running(run: PatchRun | None) -> PatchRun | None:
     """Return the run unless it has ended."""
     return run if run is not None and run.state == RUNNING else None
 
 
-def must_be_up(run: Optional[PatchRun], node: str) -> bool:
+def must_be_up(run: PatchRun | None, node: str) -> bool:
     """Return whether the node has its turn, and does not reboot. Its loss is then a fault, although it is drained."""
     return run is not None and run.state == RUNNING and run.node == node and run.step != REBOOT

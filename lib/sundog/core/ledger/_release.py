@@ -1,7 +1,7 @@
 """The ledger's record of the resources that the active configuration has removed without a stop."""
 
+from collections.abc import Mapping
 from dataclasses import field
-from typing import Mapping
 
 from sundog.core.ledger import formats
 from sundog.records import dataclass

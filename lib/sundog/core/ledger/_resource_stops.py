@@ -8,8 +8,8 @@ A resource that is down during its suspension gets a record too. That one change
 operator works. It counts from the group's next start, and ends with the suspension.
 """
 
+from collections.abc import Collection, Mapping
 from dataclasses import replace
-from typing import Collection, Mapping
 
 from sundog.config.model import Group
 from sundog.messages import msg

@@ -4,7 +4,8 @@ The checks of resources use this class. It is apart from _node_readiness.py, whi
 `inspect` into monitord.
 """
 
-from typing import Collection, Container, Mapping, NamedTuple
+from collections.abc import Collection, Container, Mapping
+from typing import NamedTuple
 
 
 class StartFacts(NamedTuple):

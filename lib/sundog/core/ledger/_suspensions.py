@@ -4,8 +4,9 @@ Both may be root, and a `resume` names no suspension. A request therefore descri
 ends the suspension whose caller is most like that process. The caller grants no rights.
 """
 
+from collections.abc import Sequence
 from dataclasses import replace
-from typing import NamedTuple, Optional, Sequence
+from typing import NamedTuple
 
 from sundog.core.ledger.maintenance import MaintenanceRecord, Suspension
 from sundog.messages import join
@@ -29,7 +30,7 @@ class _Caller(NamedTuple):
     pid: str = ""
 
 
-def list_active(record: Optional[MaintenanceRecord]) -> list[Suspension]:
+def list_active(record: MaintenanceRecord | None) -> list[Suspension]:
     """Return the suspensions that a record stands for, or its drain. The strictest comes first."""
     return [suspension for suspension in _list_all(record) if not suspension.has_ended]
 
@@ -39,7 +40,7 @@ def describe_active(record: MaintenanceRecord) -> str:
     return join(", ", (suspension.describe() for suspension in list_active(record)))
 
 
-def add_suspension(old: Optional[MaintenanceRecord], new: MaintenanceRecord) -> MaintenanceRecord:
+def add_suspension(old: MaintenanceRecord | None, new: MaintenanceRecord) -> MaintenanceRecord:
     """Return the record with the new suspension, which replaces an earlier one of the same caller."""
     added = _as_suspension(new)
     others = [suspension for suspension in _list_all(old) if not _is_renewal(suspension, added)]
@@ -56,8 +57,8 @@ def add_suspension(old: Optional[MaintenanceRecord], new: MaintenanceRecord) -> 
 
 
 def end_suspensions(
-    record: MaintenanceRecord, which: str, request: Optional[MaintenanceRecord], may_overrule: bool = True
-) -> Optional[MaintenanceRecord]:
+    record: MaintenanceRecord, which: str, request: MaintenanceRecord | None, may_overrule: bool = True
+) -> MaintenanceRecord | None:
     """End the suspensions that a `resume` asks for. Return the record of the rest, or None if there is none."""
     if request is None:
         return None
@@ -69,12 +70,12 @@ def end_suspensions(
     return _end(record, [max(allowed, key=lambda suspension: _rank_likeness(suspension, _as_suspension(request)))])
 
 
-def expire_suspensions(record: MaintenanceRecord, until: int) -> Optional[MaintenanceRecord]:
+def expire_suspensions(record: MaintenanceRecord, until: int) -> MaintenanceRecord | None:
     """End the suspensions that last until this time. Return the record of the rest, or None if there is none."""
     return _end(record, [suspension for suspension in _list_all(record) if suspension.until == until])
 
 
-def _end(record: MaintenanceRecord, ended: Sequence[Suspension]) -> Optional[MaintenanceRecord]:
+def _end(record: MaintenanceRecord, ended: Sequence[Suspension]) -> MaintenanceRecord | None:
     """An ended suspension stays in the record, so that a late or repeated `resume` of its caller ends no other."""
     suspensions = [
         replace(suspension, has_ended=True) if suspension in ended else suspension for suspension in _list_all(record)
@@ -139,7 +140,7 @@ def _read_account(suspension: Suspension) -> str:
     return suspension.by.partition(" from ")[0].rpartition(" as ")[2]
 
 
-def _list_all(record: Optional[MaintenanceRecord]) -> list[Suspension]:
+def _list_all(record: MaintenanceRecord | None) -> list[Suspension]:
     return [] if record is None else [_as_suspension(record), *record.others]
 
 

@@ -4,7 +4,7 @@ A tag is the last digits of a device's GUID. Paths differ between hosts, and the
 into the slot of a quorum disk. The start method of a pool imports this module, so it imports nothing of the ledger.
 """
 
-from typing import Iterable, Mapping, Optional
+from collections.abc import Iterable, Mapping
 
 TAG_DIGITS = 6
 
@@ -40,7 +40,7 @@ def lost_owner_key(pool: str) -> str:
     return f"owner lost {pool}"
 
 
-def written_tags(identities: Mapping[str, str], pool: str) -> Optional[Tags]:
+def written_tags(identities: Mapping[str, str], pool: str) -> Tags | None:
     """Return the devices on which a lost owner may have ended, from a permit's `identities`, or None if none was lost.
 
     In a vdev without tags, the owner may have ended on any device.

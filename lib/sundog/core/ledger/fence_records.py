@@ -4,7 +4,6 @@ The evidence can be gathered only while the node runs, and is needed when it has
 """
 
 from dataclasses import field, replace
-from typing import Optional
 
 from sundog.core.ledger import formats
 from sundog.records import dataclass
@@ -36,7 +35,7 @@ class FenceRecord:
     stale_on: tuple[str, ...] = ()  # those that showed it stopped, or did not answer, while it ran
     distrusted: tuple[str, ...] = ()  # the tags of the devices that read "off" while it sent heartbeats
     seen_by: tuple[str, ...] = ()  # the tags of the devices that, with their present hosts, found its guest running
-    power_off: Optional[PowerOff] = field(default=None, metadata=formats.IN_SIXTH)
+    power_off: PowerOff | None = field(default=None, metadata=formats.IN_SIXTH)
 
     def with_change(self, before: "FenceRecord", after: "FenceRecord") -> "FenceRecord":
         """Apply only the difference between two records, so that the findings of other nodes are kept."""

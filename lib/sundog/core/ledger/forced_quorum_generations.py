@@ -5,7 +5,7 @@ ballots, including those in the slots of quorum disks and witnesses, therefore r
 history of an earlier one. Ledger versions are comparable only within one generation.
 """
 
-from typing import Mapping
+from collections.abc import Mapping
 
 from sundog.records import dataclass
 

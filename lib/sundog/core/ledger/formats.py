@@ -8,9 +8,10 @@ The leader raises that format when every configured node has advertised support 
 From then on, a node that supports only an earlier format is not admitted.
 """
 
+from collections.abc import Iterable, Mapping
 from dataclasses import fields, replace
-from functools import lru_cache
-from typing import Any, Iterable, Mapping, TypeVar
+from functools import cache
+from typing import Any
 
 from sundog.core.ledger._node_readiness import (
     encode_version,
@@ -40,15 +41,13 @@ IN_NINTH: Mapping[str, int] = {"format": NINTH}
 #: The entries of `Heartbeat.not_ready` with which this node advertises its format and release.
 SHOWN: Mapping[str, str] = encode_version(NEWEST, VERSION)
 
-Value = TypeVar("Value")
-
 
 def agreed_format(current: int, supported: Iterable[int]) -> int:
     """Return the format that the ledger may use next, given the newest format that each configured node supports."""
     return max(current, min(NEWEST, min(supported, default=FIRST)))
 
 
-@lru_cache(maxsize=None)
+@cache
 def added_fields(kind: Any, after: int = FIRST) -> Mapping[str, Any]:
     """Return the fields of a dataclass that formats later than `after` added, with their defaults, in order."""
     defaults: dict[str, Any] = {}
@@ -58,7 +57,7 @@ def added_fields(kind: Any, after: int = FIRST) -> Mapping[str, Any]:
     return defaults
 
 
-def reduce_to_format(value: Value, to: int) -> Value:
+def reduce_to_format[Value](value: Value, to: int) -> Value:
     """Reset the fields that formats later than `to` added. Return the same object if they all hold their defaults."""
     kind: Any = type(value)
     resets = {name: default for name, default in added_fields(kind, to).items() if getattr(value, name) != default}

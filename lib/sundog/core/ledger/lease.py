@@ -1,7 +1,5 @@
 """Leases: a node's time-limited right to run groups (rules 3 and 4). Times are seconds on the node's own clock."""
 
-from typing import Optional
-
 
 def expires_at(sent_at: float, timeout_s: float, guard_s: float) -> float:
     """Return the expiry of a lease that was granted for a heartbeat sent at `sent_at` (rule 3).
@@ -22,7 +20,7 @@ def may_grant(received_at: float, acknowledged_at: float) -> bool:
     return acknowledged_at > received_at
 
 
-def failfast_deadline(active: bool, lease_until: Optional[float], current_deadline: Optional[float]) -> Optional[float]:
+def failfast_deadline(active: bool, lease_until: float | None, current_deadline: float | None) -> float | None:
     """Return the deadline that failfast must enforce, or None if no group is or may be active (rule 4).
 
     A coordinator that has no lease yet keeps the deadline that an earlier run has set.

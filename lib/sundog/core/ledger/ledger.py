@@ -5,8 +5,9 @@ only as `LEGAL_TRANSITIONS` allows, and every start has a new epoch. This module
 changes.
 """
 
+from collections.abc import Collection, Mapping
 from dataclasses import field, replace
-from typing import Collection, Final, Literal, Mapping, Optional
+from typing import Final, Literal
 
 from sundog.config.model import Cluster, Group, Timing
 from sundog.core.cause import codes, legacy, sentences
@@ -73,7 +74,7 @@ class Failure:
         default=False, metadata=formats.IN_SECOND
     )  # the whole group was online there, although unhealthy
     cause: str = field(default=failure_causes.UNCHECKED, metadata=formats.IN_THIRD)
-    stored_finding: Optional[Cause] = field(default=None, metadata=formats.IN_THIRD)  # read it as `finding`
+    stored_finding: Cause | None = field(default=None, metadata=formats.IN_THIRD)  # read it as `finding`
     epoch: int = field(default=0, metadata=formats.IN_THIRD)  # the epoch in which the group failed
     # A checksum of the resource's configuration, and the newest configuration version known to have it; 0 if not yet
     # set.
@@ -152,13 +153,13 @@ class GroupEntry:
     """The ledger's record of one group."""
 
     state: GroupState = OFFLINE
-    owner: Optional[str] = None  # the node that the group is assigned to; while OFFLINE, the last owner
+    owner: str | None = None  # the node that the group is assigned to; while OFFLINE, the last owner
     epoch: int = 0  # grows by one with every start of an offline group
     boot_id: str = ""  # the owner's boot that this epoch was given to
     force: bool = False  # zpool import -f is allowed, because the previous owner was fenced or its lease expired
     reason: str = ""  # `causes` as a sentence, for people only. Set both with `with_causes`
     wanted: WantedState = ONLINE  # the state that the operator wants
-    target: Optional[str] = None  # the node to which the group is being moved
+    target: str | None = None  # the node to which the group is being moved
     failures: tuple[Failure, ...] = ()
     exclusive_resources: tuple[
         str, ...
@@ -190,8 +191,8 @@ class GroupEntry:
     # For each redundant pool ("pool tank"), the devices that hold every acknowledged write.
     devices: Mapping[str, PoolDevices] = field(default_factory=dict, metadata=formats.IN_THIRD)
     stored_causes: tuple[Cause, ...] = field(default=(), metadata=formats.IN_THIRD)  # read them as `causes`
-    replica: Optional[ReplicaRecord] = field(default=None, metadata=formats.IN_THIRD)  # where replicated data is
-    removed_replica: Optional[RemovedReplica] = field(default=None, metadata=formats.IN_FOURTH)
+    replica: ReplicaRecord | None = field(default=None, metadata=formats.IN_THIRD)  # where replicated data is
+    removed_replica: RemovedReplica | None = field(default=None, metadata=formats.IN_FOURTH)
     # While online, if other groups depend on it: a resource is stopped, or is not verified since a start or an error.
     is_interrupted: bool = field(default=False, metadata=formats.IN_FOURTH)
     # The `target`, if it is a manual standby that an operator has named (core/placement/manual_standbys.py).
@@ -200,7 +201,7 @@ class GroupEntry:
     origin: str = field(default="", metadata=formats.IN_FOURTH)
     # The silent sites that may have taken the group over, so that it must not start (core/lead/silent_sites.py).
     awaited_sites: tuple[str, ...] = field(default=(), metadata=formats.IN_FIFTH)
-    host_loss: Optional[HostLoss] = field(default=None, metadata=formats.IN_SIXTH)  # the group has cost a host
+    host_loss: HostLoss | None = field(default=None, metadata=formats.IN_SIXTH)  # the group has cost a host
     # The failures since which the group has not served: its checks that must pass again, as its owners report them,
     # or a cause that an operator's request has replaced.
     open_failures: tuple[Cause, ...] = field(default=(), metadata=formats.IN_SIXTH)
@@ -271,7 +272,7 @@ class GroupEntry:
         """Return the part of the group that should run."""
         return without_resources(group, self.find_stopped(group))
 
-    def find_copy(self, resource: str, holds: Collection[str] = ()) -> Optional[Stray]:
+    def find_copy(self, resource: str, holds: Collection[str] = ()) -> Stray | None:
         """Return the stray on another node that keeps the owner from starting this resource, or None (rule 14)."""
         for stray in self.strays if resource else ():
             if stray.node != self.owner and stray.includes(resource, holds):
@@ -348,11 +349,11 @@ class Ledger:
     maintenance: Mapping[str, MaintenanceRecord] = field(default_factory=dict, metadata=formats.IN_SECOND)
     # node -> its version of Sundog
     releases: Mapping[str, str] = field(default_factory=dict, metadata=formats.IN_SECOND)
-    timeouts: Optional[Timeouts] = field(default=None, metadata=formats.IN_SECOND)
+    timeouts: Timeouts | None = field(default=None, metadata=formats.IN_SECOND)
     # by group; "" for the cluster
     stretches: Mapping[str, TimeoutMultiplier] = field(default_factory=dict, metadata=formats.IN_SECOND)
     detached: Mapping[str, Detached] = field(default_factory=dict, metadata=formats.IN_SECOND)  # by node
-    forced: Optional[ForcedQuorum] = field(default=None, metadata=formats.IN_THIRD)  # the last `sundog quorum force`
+    forced: ForcedQuorum | None = field(default=None, metadata=formats.IN_THIRD)  # the last `sundog quorum force`
     long_leases: Mapping[str, LongLease] = field(default_factory=dict, metadata=formats.IN_FIFTH)  # by node
     fence_records: Mapping[str, FenceRecord] = field(default_factory=dict, metadata=formats.IN_FIFTH)  # by node
     locations: VoterLocations = field(default=NO_LOCATIONS, metadata=formats.IN_FIFTH)
@@ -363,9 +364,9 @@ class Ledger:
     abandoned: tuple[int, ...] = field(default=(), metadata=formats.IN_FIFTH)
     # The site that has the votes in place of the configured voters (core/vote/site_votes.py).
     vote_site: str = field(default="", metadata=formats.IN_FIFTH)
-    patch: Optional[PatchRun] = field(default=None, metadata=formats.IN_SIXTH)  # the last `sundog upgrade --os`
+    patch: PatchRun | None = field(default=None, metadata=formats.IN_SIXTH)  # the last `sundog upgrade --os`
     # The resources that the active configuration has removed without a stop (core/lead/_releases.py).
-    release: Optional[Release] = field(default=None, metadata=formats.IN_SEVENTH)
+    release: Release | None = field(default=None, metadata=formats.IN_SEVENTH)
     # A silent voter that counts towards no majority until it answers -> its store ID (core/vote/voter_changes.py).
     set_aside: Mapping[str, str] = field(default_factory=dict, metadata=formats.IN_SEVENTH)
     rights: tuple[RightRecord, ...] = field(default=(), metadata=formats.IN_NINTH)  # see core/lead/user_rights.py
@@ -406,7 +407,7 @@ class Ledger:
         own_s = 0.0 if configured.digest == self.config_digest else configured.timing.timeout_s
         return Timing(max(self.timeouts.timeout_s, own_s))
 
-    def lease_s(self, timing: Timing, node: Optional[str] = None) -> float:
+    def lease_s(self, timing: Timing, node: str | None = None) -> float:
         """Return the length of the leases that a leader grants to the node, before the guard time is subtracted.
 
         Without a node, return the longest.
@@ -417,7 +418,7 @@ class Ledger:
                 lease_s = max(lease_s, long_lease.lease_s)
         return lease_s
 
-    def wait_s(self, timing: Timing, node: Optional[str] = None) -> float:
+    def wait_s(self, timing: Timing, node: str | None = None) -> float:
         """Return how long the node, or else any node, must be silent before all its leases have expired."""
         wait_s = timing.timeout_s if self.timeouts is None else self.timeouts.wait_s
         for name, long_lease in self.long_leases.items():
@@ -425,7 +426,7 @@ class Ledger:
                 wait_s = max(wait_s, long_lease.wait_s)
         return wait_s
 
-    def active_owners(self) -> set[Optional[str]]:
+    def active_owners(self) -> set[str | None]:
         """Return the nodes that have a group which is not offline."""
         return {entry.owner for entry in self.groups.values() if entry.state != OFFLINE}
 

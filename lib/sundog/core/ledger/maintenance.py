@@ -5,8 +5,8 @@ the wall clock of the leader's host, that host's coordinator requests its remova
 lease, and no proof that an owner is gone, depends on these records.
 """
 
+from collections.abc import Container, Mapping
 from dataclasses import field, replace
-from typing import Container, Mapping, Optional
 
 from sundog.core.ledger import formats
 from sundog.messages import msg
@@ -95,14 +95,14 @@ def parse_key(name: str) -> dict[str, str]:
     return {"node": "", "group": group, "name": part}
 
 
-def describe_state(name: str, owners: Container[Optional[str]] = ()) -> str:
+def describe_state(name: str, owners: Container[str | None] = ()) -> str:
     """Return "drained" for the key of a node, or "being drained" if it is among `owners`, and else "suspended"."""
     if not name.startswith(_NODE):
         return msg("suspended")
     return msg("being drained") if name.removeprefix(_NODE) in owners else msg("drained")
 
 
-def find_drain(entries: MaintenanceRecords, node: str) -> Optional[MaintenanceRecord]:
+def find_drain(entries: MaintenanceRecords, node: str) -> MaintenanceRecord | None:
     """Return the record of a drained node, or None."""
     return entries.get(record_key(node=node))
 
@@ -117,7 +117,7 @@ def _records_for_group(entries: MaintenanceRecords, group: str) -> list[Maintena
     return [entries[name] for name in (record_key(group), CLUSTER) if name in entries]
 
 
-def find_suspension(entries: MaintenanceRecords, group: str) -> Optional[MaintenanceRecord]:
+def find_suspension(entries: MaintenanceRecords, group: str) -> MaintenanceRecord | None:
     """Return the record that suspends the group or the cluster, or None.
 
     Sundog does not restart or move a suspended group.
@@ -125,11 +125,11 @@ def find_suspension(entries: MaintenanceRecords, group: str) -> Optional[Mainten
     return next(iter(_records_for_group(entries, group)), None)
 
 
-def find_part_suspension(entries: MaintenanceRecords, group: str, name: str) -> Optional[MaintenanceRecord]:
+def find_part_suspension(entries: MaintenanceRecords, group: str, name: str) -> MaintenanceRecord | None:
     """Return the record that suspends a resource: by itself, or with its group or the cluster."""
     return entries.get(record_key(f"{group}.{name}")) or find_suspension(entries, group)
 
 
-def find_failover_block(entries: MaintenanceRecords, group: str) -> Optional[MaintenanceRecord]:
+def find_failover_block(entries: MaintenanceRecords, group: str) -> MaintenanceRecord | None:
     """Return the suspension that keeps the group from starting anywhere, even if its owner is lost, or None."""
     return next((record for record in _records_for_group(entries, group) if not record.fails_over), None)

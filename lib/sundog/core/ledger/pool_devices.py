@@ -1,8 +1,8 @@
 """The ledger's record of a redundant pool, which lists the devices that hold every acknowledged write (rule 15)."""
 
+from collections.abc import Mapping
 from dataclasses import field, replace
 from itertools import zip_longest
-from typing import Mapping
 
 from sundog.core.ledger import formats
 from sundog.core.ledger.device_tags import TAG_DIGITS, Tags

@@ -7,8 +7,9 @@ Nodes that share a pool have one copy between them. The record lists it under it
 or owned it last.
 """
 
+from collections.abc import Iterable, Mapping
 from dataclasses import field, replace
-from typing import Final, Iterable, Mapping
+from typing import Final
 
 from sundog.core.ledger import formats
 from sundog.records import dataclass

@@ -5,7 +5,7 @@ values. An owner that no node could succeed has a longer lease and wait of its o
 why the changes are safe.
 """
 
-from typing import Mapping
+from collections.abc import Mapping
 
 from sundog.messages import msg
 from sundog.records import dataclass

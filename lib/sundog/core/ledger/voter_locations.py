@@ -1,6 +1,6 @@
 """The ledger's record of where its voters are, apart from the nodes. It names files with secrets, but holds none."""
 
-from typing import Iterable, Optional
+from collections.abc import Iterable
 
 from sundog.config.model import DiskHolder, PassiveHolder, PingArbiter, WitnessHolder, ZooKeeperHolder
 from sundog.records import dataclass
@@ -13,7 +13,7 @@ class VoterLocations:
     disks: tuple[DiskHolder, ...] = ()
     witnesses: tuple[WitnessHolder, ...] = ()
     ensembles: tuple[ZooKeeperHolder, ...] = ()
-    arbiter: Optional[PingArbiter] = None
+    arbiter: PingArbiter | None = None
 
     @property
     def devices(self) -> dict[str, PassiveHolder]:
@@ -24,7 +24,7 @@ class VoterLocations:
 NO_LOCATIONS = VoterLocations()
 
 
-def build_locations(devices: Iterable[PassiveHolder], arbiter: Optional[PingArbiter]) -> VoterLocations:
+def build_locations(devices: Iterable[PassiveHolder], arbiter: PingArbiter | None) -> VoterLocations:
     ordered = sorted(devices, key=lambda device: device.name)
     return VoterLocations(
         tuple(device for device in ordered if isinstance(device, DiskHolder)),

@@ -1,6 +1,7 @@
 """Arithmetic on the periods in which a neighbour has not answered. Times are seconds before now, the oldest first."""
 
-from typing import NamedTuple, Sequence
+from collections.abc import Sequence
+from typing import NamedTuple
 
 #: Gaps are remembered for this long.
 WINDOW_S = 180.0

@@ -8,8 +8,6 @@ Many pauses show on neither clock. Unless `tod_validate_enable` is 0, illumos ta
 by more than 4 s for broken, and ignores it from then on. Only the node's eviction reveals such a pause (eviction.py).
 """
 
-from typing import Optional
-
 from sundog.messages import msg
 
 
@@ -44,8 +42,8 @@ class ClockJumpDetector:
         self._window_s = window_s
         #: The start of the window on the monotonic clock, and the lowest and highest offset of the wall clock since
         #: then.
-        self._window: Optional[tuple[float, float, float]] = None
-        self._last: Optional[tuple[float, float, float]] = None  # the same for the last sample alone
+        self._window: tuple[float, float, float] | None = None
+        self._last: tuple[float, float, float] | None = None  # the same for the last sample alone
 
     def retime(self, guard_s: float, window_s: float) -> None:
         self._guard_s, self._window_s, self._window = guard_s, window_s, self._last

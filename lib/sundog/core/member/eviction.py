@@ -5,7 +5,7 @@ that sees its own eviction has therefore been paused together with its clock, wh
 groups may run on another node by now. It must reset at once, because a stop method would write to their pools.
 """
 
-from typing import Iterable
+from collections.abc import Iterable
 
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.member import join

@@ -9,7 +9,6 @@ Times are seconds on this node's clock.
 """
 
 from math import inf
-from typing import Optional
 
 from sundog.config.model import Timing
 from sundog.core.ledger import lease
@@ -30,10 +29,10 @@ class FollowerState:
     """The known leader, this node's lease, and the heartbeats that may still earn one."""
 
     def __init__(self, version: int, timing: Timing) -> None:
-        self.leader: Optional[str] = None  # the last other node that claimed to be the leader
+        self.leader: str | None = None  # the last other node that claimed to be the leader
         self.ballot: Ballot = NO_BALLOT  # the highest ballot of any leader that we have heard of
         self.seen_at = -inf  # when that leader was last heard
-        self.lease_until: Optional[float] = None
+        self.lease_until: float | None = None
         self.leased_from = -inf  # send time of the heartbeat that earned the lease
         self.granted_version = 0  # of the newest ledger under which another node has granted a lease
         self._timing = self._first = self.leased_by = timing
@@ -41,7 +40,7 @@ class FollowerState:
         self._newest_version = version  # the highest ledger version that we have heard of
         self._fetching = (0, "")
         self.lags_since = inf  # when the ledger first named a configuration other than ours
-        self._failed_version: Optional[int] = None  # the last configuration that could not be installed here
+        self._failed_version: int | None = None  # the last configuration that could not be installed here
         self._knows_newest_version = False  # whether the cluster has told us its newest version
         self._refusal = ""  # the last reason given for not admitting this node
         self._refused_at = -inf  # when a refusal last caused a stop
@@ -53,7 +52,7 @@ class FollowerState:
             self.seen_at = now
         self._timing = timing
 
-    def current_leader(self, now: float) -> Optional[str]:
+    def current_leader(self, now: float) -> str | None:
         """Return the leader, or None if it has been silent for longer than its authority can last."""
         return self.leader if now < self.seen_at + self._timing.promise_s else None
 
@@ -168,7 +167,7 @@ class FollowerState:
         self._knows_newest_version = False
         self.is_lease_in_doubt = self.lease_until is not None
 
-    def may_start_until(self, version: int) -> Optional[float]:
+    def may_start_until(self, version: int) -> float | None:
         """Return the end of the lease, or None if a ledger newer than `version` may exist.
 
         An outdated ledger may still assign groups to this node that have since been taken from it.

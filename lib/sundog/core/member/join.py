@@ -9,7 +9,7 @@ host with the same name, a host restored from a backup, or a delayed frame of an
 refused.
 """
 
-from typing import Iterable, Optional, Union
+from collections.abc import Iterable
 
 from sundog._cautions import after_drain
 from sundog.config.model import Timing
@@ -22,7 +22,7 @@ from sundog.core.messages.frames import GroupReport, Refused
 from sundog.messages import msg
 
 WAIT = "wait"
-JoinDecision = Union[Refused, str, None]
+JoinDecision = Refused | str | None
 
 #: Heartbeat intervals for which the member's boot must be silent before a later boot of the same host is believed.
 SILENT_BEATS = 3
@@ -146,7 +146,7 @@ def is_restored(node: str, boot_id: str, incarnation: int, ledger: Ledger) -> bo
 
 def refuse_namesake(
     node: str, beat: LastHeartbeat, ledger: Ledger, peers: Membership, timing: Timing
-) -> Optional[Refused]:
+) -> Refused | None:
     """Return a refusal if the member with this name keeps sending frames alongside the boot that wants to join, else
     None.
     """

@@ -3,7 +3,7 @@
 Times are seconds on the leader's clock.
 """
 
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog.messages import msg
 
@@ -28,7 +28,7 @@ def leases_expire_at(heard_at: float, others_leases_from: float, timeout_s: floa
     return max(heard_at, others_leases_from) + timeout_s
 
 
-def check_leases_expired(now: float, heard_at: float, others_leases_from: float, timeout_s: float) -> Optional[str]:
+def check_leases_expired(now: float, heard_at: float, others_leases_from: float, timeout_s: float) -> str | None:
     """Return why a node's groups may not fail over yet, or None if it has been silent on all links for long enough
     (rule 5).
     """

@@ -5,7 +5,6 @@ deadline. See claims 110 and 111 of docs/developer/timing.md. Times are seconds 
 """
 
 from math import inf
-from typing import Optional
 
 from sundog.config.model import Timing
 from sundog.core.ledger.ledger import Ledger
@@ -25,7 +24,7 @@ class LeaseShortening:
         self._deadline = -inf  # the end of that lease
         self._is_confirmed = False
 
-    def next_request_id(self, now: float, ledger: Ledger, timing: Timing, probed_at: Optional[float]) -> int:
+    def next_request_id(self, now: float, ledger: Ledger, timing: Timing, probed_at: float | None) -> int:
         """Return an ID if failfast should acknowledge the deadline of the current lease, or else 0.
 
         `probed_at` is the send time of the newest write that a majority has acknowledged, if this node leads.

@@ -3,8 +3,9 @@
 Times are seconds on this node's clock.
 """
 
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
-from typing import Iterable, Mapping, NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog.core.ledger._node_readiness import (
     NodeReadiness,
@@ -36,7 +37,7 @@ class LastHeartbeat(NamedTuple):
     vote: str
     silent: Mapping[str, float]  # changes with time alone, so it never triggers a new plan
     rechecks: Mapping[str, Recheck] = {}
-    strays: Optional[tuple[StrayReport, ...]] = None
+    strays: tuple[StrayReport, ...] | None = None
     replicas: Mapping[str, ReplicaBeat] = {}
     sent_at: float = NEVER  # by the sender's clock
     lost_networks: tuple[LostNetwork, ...] = ()
@@ -78,11 +79,11 @@ class PeerRecord:
     since: dict[str, float] = field(default_factory=dict)
     returns: list[float] = field(default_factory=list)  # times at which it appeared, or returned after such a gap
     disk_heartbeat_at: float = NEVER  # when its counter on a quorum disk last advanced
-    beat: Optional[LastHeartbeat] = None
+    beat: LastHeartbeat | None = None
     caught_up_at: float = NEVER  # when its heartbeat last showed the newest ledger, or progress towards it
     leased_at: float = NEVER  # when it was last granted a lease, whether or not the grant arrived
     leased_from: tuple[str, float] = ("", NEVER)  # the boot, and the latest time on its clock from which a lease counts
-    leaving_run: Optional[tuple[str, int]] = None  # the boot and incarnation that has announced its shutdown
+    leaving_run: tuple[str, int] | None = None  # the boot and incarnation that has announced its shutdown
 
 
 class Membership:

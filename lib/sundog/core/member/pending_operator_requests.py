@@ -3,8 +3,6 @@
 Times are seconds on this node's clock.
 """
 
-from typing import Union
-
 from sundog.core.cause import codes
 from sundog.core.messages import request_codec
 from sundog.core.messages.effects import AnswerRequest, Effect, JournalMessage
@@ -38,7 +36,7 @@ class OpenRequests:
         """Remember a request whose sender waits for the answer. Return its wire form."""
         return self._remember(now, envelope, is_external=False)
 
-    def add_external(self, now: float, request: Union[OnlineGroup, OfflineGroup]) -> Ask:
+    def add_external(self, now: float, request: OnlineGroup | OfflineGroup) -> Ask:
         """Remember a request that an operator has made through the service manager. Return its wire form.
 
         An earlier one for the same group is no longer resent, because it could overtake this one.

@@ -11,8 +11,9 @@ the lease as usual. Times are seconds on this node's clock.
 """
 
 from collections import deque
+from collections.abc import Mapping, Sequence
 from dataclasses import field
-from typing import Mapping, NamedTuple, Optional, Sequence
+from typing import NamedTuple
 
 from sundog.config.model import FenceLevel, Timing
 from sundog.core.ledger.ledger import Member
@@ -37,7 +38,7 @@ READ_OFF_WHILE_HEARD = msg("its fence device has read off while it was sending h
 class Verification(NamedTuple):
     """The verified device of a node, or the reason why it has none."""
 
-    level: Optional[FenceLevel]
+    level: FenceLevel | None
     reason: str = ""
 
 
@@ -47,7 +48,7 @@ class DeviceRecord:
 
     boot_id: str
     levels: Sequence[FenceLevel]  # as configured; a change begins a new record
-    own_level: Optional[FenceLevel] = None  # the level that is the host's own controller
+    own_level: FenceLevel | None = None  # the level that is the host's own controller
     has_read_on: bool = False
     is_distrusted: bool = False  # it has read "off" while the boot was running
     retry_at: float = NEVER  # of the verification
@@ -55,7 +56,7 @@ class DeviceRecord:
     logged: str = ""  # the last reason why it is not verified
     request: int = 0  # the reading in progress, or 0
     began_at: float = NEVER  # when the last reading was requested
-    off_at: Optional[float] = None  # when the last reading returned, if it was "off"
+    off_at: float | None = None  # when the last reading returned, if it was "off"
     reason: str = ""  # the text of that reading
     recent: deque[float] = field(default_factory=lambda: deque(maxlen=MAX_READINGS))  # when it was read for a silence
 
@@ -92,7 +93,7 @@ class PowerWatch:
                 record = DeviceRecord(member.boot_id, fence[node])
             self._records[node] = record
 
-    def verification_of(self, node: str) -> Optional[Verification]:
+    def verification_of(self, node: str) -> Verification | None:
         """Return the result of the verification, or None if the node is not watched."""
         record = self._records.get(node)
         if record is None:
@@ -202,7 +203,7 @@ class PowerWatch:
         found = (self._find_end(now, node, record, timing) for node, record in self._records.items())
         return [end for end in found if end is not None]
 
-    def _find_end(self, now: float, node: str, record: DeviceRecord, timing: Timing) -> Optional[BootEnd]:
+    def _find_end(self, now: float, node: str, record: DeviceRecord, timing: Timing) -> BootEnd | None:
         # A host that has been heard since, or has had time to boot, may have come up with active resources (rule 11).
         if (
             record.off_at is None

@@ -7,8 +7,8 @@ Contact with a leader counts only once that leader's first plan is chosen, becau
 (core/lead/silent_sites.py). Otherwise a leader that died at once would hide the break from its successor.
 """
 
+from collections.abc import Iterable
 from math import inf
-from typing import Iterable, Optional
 
 from sundog.core.ledger.forced_quorum_generations import LISTEN_TIMEOUTS
 from sundog.core.messages.frames import Ballot, Block
@@ -21,7 +21,7 @@ class QuorumContinuity:
         self.saw_succession = False  # the present leader has followed the previous one without a break
         self._unbroken_until = -inf
         self._leader_known_at = inf
-        self._last_probe: Optional[tuple[Ballot, int]] = None  # the newest that a quorum device has shown
+        self._last_probe: tuple[Ballot, int] | None = None  # the newest that a quorum device has shown
         self._probed_at = -inf
         self._probed_since = inf
 
@@ -32,7 +32,7 @@ class QuorumContinuity:
         self.saw_succession = self.is_unbroken(now)
         self._leader_known_at = now
 
-    def record_grant(self, sent_at: float, timeout_s: float, lease_until: Optional[float]) -> None:
+    def record_grant(self, sent_at: float, timeout_s: float, lease_until: float | None) -> None:
         """Record a lease. If its heartbeat was addressed to this leader, the grant follows the leader's first plan."""
         if sent_at >= self._leader_known_at:
             self.record_quorum(sent_at, timeout_s, lease_until)
@@ -56,11 +56,11 @@ class QuorumContinuity:
         if now > self._probed_since + timeout_s:
             self.record_quorum(now, timeout_s, None)
 
-    def record_quorum(self, at: float, timeout_s: float, lease_until: Optional[float]) -> None:
+    def record_quorum(self, at: float, timeout_s: float, lease_until: float | None) -> None:
         self.extend(at + LISTEN_TIMEOUTS * timeout_s)
         self.extend(lease_until)
 
-    def extend(self, until: Optional[float]) -> None:
+    def extend(self, until: float | None) -> None:
         if until is not None:
             self._unbroken_until = max(self._unbroken_until, until)
 

@@ -12,8 +12,9 @@ it throughout this silence, or it has missed far less over the last minutes.
 All values are durations in seconds before now, so they are valid on every node.
 """
 
+from collections.abc import Mapping
 from math import inf
-from typing import Mapping, NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog.core.member import _gaps
 from sundog.core.member._gaps import WINDOW_S, Gap
@@ -77,8 +78,8 @@ def find_missed_neighbours(own: Contacts) -> list[str]:
 
 
 def judge_network(
-    own: Contacts, others: Mapping[str, Optional[Contacts]], was_cut_off: bool, timeout_s: float
-) -> Optional[NetworkLoss]:
+    own: Contacts, others: Mapping[str, Contacts | None], was_cut_off: bool, timeout_s: float
+) -> NetworkLoss | None:
     """Compare this node's contacts in one network with those of other nodes. Return None unless it is cut off.
 
     A node that was cut off remains so until its answers are back and steady, whatever happens to the other nodes.

@@ -7,7 +7,7 @@ wait for that deadline and the guard. The announcement is true of its boot for e
 Times are seconds on this node's clock.
 """
 
-from typing import Iterable
+from collections.abc import Iterable
 
 from sundog.config.model import Timing
 from sundog.core.member.lease_expiry import BootEnd

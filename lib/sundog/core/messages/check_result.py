@@ -4,7 +4,8 @@ monitord sends it as the control socket's `found` request. The two programs may 
 upgrade, so the keys of that request are fixed.
 """
 
-from typing import Any, Mapping, NamedTuple, Optional
+from collections.abc import Mapping
+from typing import Any, NamedTuple
 
 from sundog.kinds import RESTART, RecoveryAction
 from sundog.unavailability import Unavailability
@@ -24,7 +25,7 @@ class CheckResult(NamedTuple):
     identities: Mapping[str, str] = {}  # the resource's identity: "pool tank" -> GUID
     definition_key: str = ""  # the key of the monitor's definition (monitord/check_fingerprints.py)
     unverified: bool = False  # a new monitor that has had no good result, and so starts no recovery yet
-    unavailable: Optional[Unavailability] = None  # clients cannot work, although the state is good or unknown
+    unavailable: Unavailability | None = None  # clients cannot work, although the state is good or unknown
     failed_services: tuple[str, ...] = ()  # the FMRIs of the services that explain a bad result
     warning_code: str = ""  # the `code` of the state that has the warning
 

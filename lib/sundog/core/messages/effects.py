@@ -3,8 +3,9 @@
 A Store must be durable before any later effect begins. A reply that is sent before its Store is durable breaks Paxos.
 """
 
+from collections.abc import Mapping
 from dataclasses import field
-from typing import Any, Mapping, NamedTuple, Optional, Union
+from typing import Any, NamedTuple
 
 from sundog.config.model import FenceLevel
 from sundog.core.cause.codes import NO_CAUSE, Cause
@@ -41,7 +42,7 @@ class VoteState:
     store_id: str = ""  # random, created with the file; ends in voters.AFTER_LOSS_SUFFIX if an earlier file was lost
     incarnation: int = 0  # of the coordinator that wrote this state
     distrust: str = ""  # the reason why this store ID must never vote again; empty if it may vote
-    former: Optional[FormerVote] = field(default=None, metadata=formats.IN_FIFTH)
+    former: FormerVote | None = field(default=None, metadata=formats.IN_FIFTH)
     abandoned: tuple[Abandonment, ...] = field(default=(), metadata=formats.IN_FIFTH)
 
 
@@ -56,7 +57,7 @@ class Permit:
     reason: str  # for the journal: the evidence that no other node runs the group
     # as in events.IdentitiesFound; a resource with another identity is refused
     identities: Mapping[str, str] = field(default_factory=dict)
-    replica: Optional[ReplicaPermit] = None  # None: no replicated dataset may be taken over
+    replica: ReplicaPermit | None = None  # None: no replicated dataset may be taken over
 
 
 class Send(NamedTuple):
@@ -89,7 +90,7 @@ class WriteDisk:
 
     device: str
     request: int
-    block: Optional[Block]
+    block: Block | None
     replaces: bool = False  # the slot's ballot was abandoned, so it is not preserved although it is higher
 
 
@@ -172,7 +173,7 @@ class AnnounceReset:
 class SetDeadline:
     """Set the time at which failfast resets the host unless the deadline is extended. None disarms failfast."""
 
-    at: Optional[float]
+    at: float | None
     request_id: int = 0  # unless 0, a DeadlineAcknowledged follows when failfast has this deadline or a later one
 
 
@@ -181,7 +182,7 @@ class AnswerPermit:
     """Reply to PermitAsked, with a permit or the reason for refusing one."""
 
     request_id: int
-    permit: Optional[Permit]
+    permit: Permit | None
     refusal: str = ""
 
 
@@ -211,7 +212,7 @@ class AnswerRequest:
     ok: bool
     text: str
     remedy: str = ""
-    findings: Optional[Findings] = None
+    findings: Findings | None = None
     code: str = ""  # of a refusal; empty before format 3
 
 
@@ -277,27 +278,27 @@ class SetReplicaOrders:
     orders: tuple[ReplicaOrder, ...]
 
 
-Effect = Union[
-    Send,
-    SendEmptyFrame,
-    Store,
-    WriteDisk,
-    Activate,
-    Restart,
-    Deactivate,
-    Fence,
-    ReadPower,
-    FindOwnController,
-    PingNeighbours,
-    AnnounceReset,
-    SetDeadline,
-    AnswerPermit,
-    AnswerRestart,
-    AnswerRequest,
-    FetchConfig,
-    JournalMessage,
-    ExitMisconfigured,
-    DiscardVoteFile,
-    RestartCoordinator,
-    SetReplicaOrders,
-]
+Effect = (
+    Send
+    | SendEmptyFrame
+    | Store
+    | WriteDisk
+    | Activate
+    | Restart
+    | Deactivate
+    | Fence
+    | ReadPower
+    | FindOwnController
+    | PingNeighbours
+    | AnnounceReset
+    | SetDeadline
+    | AnswerPermit
+    | AnswerRestart
+    | AnswerRequest
+    | FetchConfig
+    | JournalMessage
+    | ExitMisconfigured
+    | DiscardVoteFile
+    | RestartCoordinator
+    | SetReplicaOrders
+)

@@ -1,7 +1,8 @@
 """Events: the inputs of a node's state machine. Times are seconds on this node's monotonic clock."""
 
+from collections.abc import Mapping
 from dataclasses import field
-from typing import Mapping, NamedTuple, Optional, Union
+from typing import NamedTuple
 
 from sundog.config.model import Cluster
 from sundog.core.ledger.failure_causes import Recheck
@@ -38,7 +39,7 @@ class FrameReceived(NamedTuple):
     sender: str
     boot_id: str
     incarnation: int
-    body: Optional[Body]
+    body: Body | None
 
 
 @dataclass(frozen=True)
@@ -50,7 +51,7 @@ class DiskReplied:
 
     device: str
     request: int
-    blocks: Optional[tuple[Block, ...]]
+    blocks: tuple[Block, ...] | None
     error: str = ""
     store_id: str = ""  # the store ID of the device, which was created with its store
 
@@ -153,7 +154,7 @@ class Adopted:
     """The groups that already run when the coordinator starts: group -> "online", "partial" or "stop-failed"."""
 
     groups: Mapping[str, str]
-    deadline: Optional[float] = None  # the end of an earlier run's lease, if failfast still enforces it
+    deadline: float | None = None  # the end of an earlier run's lease, if failfast still enforces it
 
 
 @dataclass(frozen=True)
@@ -259,7 +260,7 @@ class PowerRead:
 
     request: int
     node: str
-    is_on: Optional[bool]
+    is_on: bool | None
     reason: str  # what the device has reported, as a sentence that names it
 
 
@@ -375,44 +376,44 @@ class ReplicasReported:
     statuses: tuple[ReplicaStatus, ...]
 
 
-Event = Union[
-    Tick,
-    FrameReceived,
-    DiskReplied,
-    Activated,
-    Restarted,
-    ServiceAssessed,
-    InterruptionChanged,
-    IdentitiesFound,
-    Deactivated,
-    ProofsMissing,
-    HostFaultChecked,
-    Adopted,
-    GroupFailed,
-    ResourceUnhealthy,
-    ResourceHealthy,
-    OperatorDisabled,
-    OperatorEnabled,
-    PermitRequested,
-    Requested,
-    Configured,
-    RestartRequested,
-    FenceDone,
-    PowerRead,
-    OwnControllerFound,
-    PanicFound,
-    DeadlineAcknowledged,
-    RolloutFailed,
-    HostIdentified,
-    PreflightChecked,
-    Rechecked,
-    ContactsListed,
-    NetworksChecked,
-    StraysFound,
-    ClockJumped,
-    PingTargetsReached,
-    NeighboursPinged,
-    DevicesChecked,
-    QuorumForced,
-    ReplicasReported,
-]
+Event = (
+    Tick
+    | FrameReceived
+    | DiskReplied
+    | Activated
+    | Restarted
+    | ServiceAssessed
+    | InterruptionChanged
+    | IdentitiesFound
+    | Deactivated
+    | ProofsMissing
+    | HostFaultChecked
+    | Adopted
+    | GroupFailed
+    | ResourceUnhealthy
+    | ResourceHealthy
+    | OperatorDisabled
+    | OperatorEnabled
+    | PermitRequested
+    | Requested
+    | Configured
+    | RestartRequested
+    | FenceDone
+    | PowerRead
+    | OwnControllerFound
+    | PanicFound
+    | DeadlineAcknowledged
+    | RolloutFailed
+    | HostIdentified
+    | PreflightChecked
+    | Rechecked
+    | ContactsListed
+    | NetworksChecked
+    | StraysFound
+    | ClockJumped
+    | PingTargetsReached
+    | NeighboursPinged
+    | DevicesChecked
+    | QuorumForced
+    | ReplicasReported
+)

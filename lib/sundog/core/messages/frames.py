@@ -4,8 +4,9 @@ Durations (`*_s`) are in seconds and are valid on every node. Times (`*_at`) are
 clock; a receiver only echoes them back. The names of the classes in `Body` are sent on the wire and never change.
 """
 
+from collections.abc import Mapping
 from dataclasses import field, replace
-from typing import Literal, Mapping, Optional, Union
+from typing import Literal, Optional
 
 from sundog.core.cause import legacy, sentences
 from sundog.core.cause.codes import Cause
@@ -35,7 +36,7 @@ class Block:
     writer: str
     mbal: Ballot = NO_BALLOT  # the highest ballot this writer has begun
     bal: Ballot = NO_BALLOT  # the ballot under which `ledger` was written
-    ledger: Optional[Ledger] = None  # None in a Write: unchanged since the last write with this bal and version
+    ledger: Ledger | None = None  # None in a Write: unchanged since the last write with this bal and version
     version: int = 0
     counter: int = 0  # grows with every write, and so serves as the writer's disk heartbeat
     committed: int = 0  # the highest version the writer knows to be chosen
@@ -45,7 +46,7 @@ class Block:
     begun_timeout_s: float = 0.0  # `timing.timeout` of the node that began `mbal`
     note: Optional["DiskNote"] = field(default=None, metadata=formats.IN_FIFTH)  # only on a quorum device
 
-    def with_ledger(self, ledger: Optional[Ledger]) -> "Block":
+    def with_ledger(self, ledger: Ledger | None) -> "Block":
         """Return a copy with another ledger.
 
         Every heartbeat needs several, and dataclasses.replace is three times slower.
@@ -78,7 +79,7 @@ class GroupReport:
     action: str = field(default="", metadata=formats.IN_SECOND)
     # sent only if the ledger lacks them
     identities: Mapping[str, str] = field(default_factory=dict, metadata=formats.IN_SECOND)
-    stored_finding: Optional[Cause] = field(default=None, metadata=formats.IN_THIRD)  # read it as `finding`
+    stored_finding: Cause | None = field(default=None, metadata=formats.IN_THIRD)  # read it as `finding`
     cause: str = field(default="", metadata=formats.IN_THIRD)  # failure_causes.HOST_FAULT or DEPENDENCY, or empty
     devices: Mapping[str, PoolDevices] = field(default_factory=dict, metadata=formats.IN_THIRD)  # as in GroupEntry
     is_interrupted: bool = field(default=False, metadata=formats.IN_FOURTH)  # as in GroupEntry
@@ -87,7 +88,7 @@ class GroupReport:
     # The state of core/group/service_verdict.py. To keep heartbeats short, only sent if it is FAILED or awaited.
     verdict: str = field(default="", metadata=formats.IN_FIFTH)
     # As in GroupEntry; None if the ledger has them.
-    open_failures: Optional[tuple[Cause, ...]] = field(default=None, metadata=formats.IN_SIXTH)
+    open_failures: tuple[Cause, ...] | None = field(default=None, metadata=formats.IN_SIXTH)
     unproven: tuple[str, ...] = field(default=(), metadata=formats.IN_EIGHTH)  # as in GroupEntry
 
     @property
@@ -154,7 +155,7 @@ class Heartbeat:
     ballot: Ballot = NO_BALLOT  # of the leader that it is addressed to; a heartbeat to an earlier leader is out of date
     succeeds: int = 0  # in a two-node cluster, the incarnation of the other node that lost a split brain to this one
     rechecks: Mapping[str, Recheck] = field(default_factory=dict, metadata=formats.IN_THIRD)  # by group
-    strays: Optional[tuple[StrayReport, ...]] = field(default=None, metadata=formats.IN_THIRD)  # None: not known yet
+    strays: tuple[StrayReport, ...] | None = field(default=None, metadata=formats.IN_THIRD)  # None: not known yet
     generation: int = field(
         default=0, metadata=formats.IN_THIRD
     )  # of the sender's ledger (forced_quorum_generations.py)
@@ -224,7 +225,7 @@ class Blocks:
     blocks: tuple[Block, ...]
     need_ledger: bool = False  # the Write omitted the ledger, and this voter does not have it
     refused_for_s: float = 0.0  # the write was refused because of a promise to another leader; retry after this time
-    leader_age_s: Optional[float] = None  # the time since this voter last acknowledged a leader other than the writer
+    leader_age_s: float | None = None  # the time since this voter last acknowledged a leader other than the writer
     store_id: str = ""  # the store ID of the voter's vote file, which was created with the file
 
 
@@ -240,8 +241,8 @@ class Ask:
     voters: tuple[str, ...] = ()
     base: str = ""
     extends: Mapping[str, tuple[str, ...]] = field(default_factory=dict, metadata=formats.IN_SECOND)
-    patch: Optional[PatchRun] = field(default=None, metadata=formats.IN_SIXTH)
-    release: Optional[Release] = field(default=None, metadata=formats.IN_SEVENTH)
+    patch: PatchRun | None = field(default=None, metadata=formats.IN_SIXTH)
+    release: Release | None = field(default=None, metadata=formats.IN_SEVENTH)
 
 
 @dataclass(frozen=True)
@@ -252,7 +253,7 @@ class Told:
     ok: bool
     text: str
     remedy: str = ""
-    findings: Optional[Findings] = field(default=None, metadata=formats.IN_SECOND)  # the reply to a query
+    findings: Findings | None = field(default=None, metadata=formats.IN_SECOND)  # the reply to a query
     code: str = field(default="", metadata=formats.IN_THIRD)  # of a refusal
 
 
@@ -290,22 +291,22 @@ class LinkWorks:
     store_id: str  # the sender's, or empty if it does not vote
 
 
-Body = Union[
-    Heartbeat,
-    Grant,
-    Refused,
-    Elected,
-    LedgerIs,
-    Write,
-    Blocks,
-    Ask,
-    Told,
-    AskController,
-    ControllerIs,
-    Resetting,
-    AskLink,
-    LinkWorks,
-]
+Body = (
+    Heartbeat
+    | Grant
+    | Refused
+    | Elected
+    | LedgerIs
+    | Write
+    | Blocks
+    | Ask
+    | Told
+    | AskController
+    | ControllerIs
+    | Resetting
+    | AskLink
+    | LinkWorks
+)
 
 
 @dataclass(frozen=True)
@@ -315,7 +316,7 @@ class CarriedBlock:
     writer: str
     mbal: Ballot
     bal: Ballot
-    ledger: Optional[Ledger]
+    ledger: Ledger | None
     version: int
     counter: int
     committed: int
@@ -343,7 +344,7 @@ class CarriedVote:
     blocks: tuple[CarriedBlock, ...]
     need_ledger: bool
     refused_for_s: float
-    leader_age_s: Optional[float]
+    leader_age_s: float | None
     store_id: str
 
 
@@ -351,7 +352,7 @@ class CarriedVote:
 class NoteSection:
     """The part of a `DiskNote` that is for one reader. While the links work, it has no frames."""
 
-    echo_run: Optional[tuple[str, int]] = None  # with `echo_at`: the same of the reader's newest note
+    echo_run: tuple[str, int] | None = None  # with `echo_at`: the same of the reader's newest note
     echo_at: float = 0.0
     hears_reader: bool = True  # the links bring the writer what it expects of the reader
     heartbeats: tuple[Heartbeat, ...] = field(default=(), metadata=formats.IN_SEVENTH)
@@ -382,7 +383,7 @@ class DiskNote:
 
     run: tuple[str, int]  # the writer's boot ID and incarnation
     written_at: float
-    echo_run: Optional[tuple[str, int]]  # with `echo_at`: the same of the newest note that the writer has read
+    echo_run: tuple[str, int] | None  # with `echo_at`: the same of the newest note that the writer has read
     echo_at: float
     is_asking: bool  # the writer misses its neighbours, and needs the reader's contacts
     is_relaying: bool

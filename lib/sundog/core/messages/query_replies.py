@@ -1,7 +1,7 @@
 """The leader's replies to queries, as data and as the lines of text that nodes of format 1 exchange."""
 
+from collections.abc import Mapping
 from dataclasses import field
-from typing import Mapping, Optional
 
 from sundog.core.cause.message_splicing import one_line
 from sundog.core.ledger import formats
@@ -61,7 +61,7 @@ def encode_findings(query: str, findings: Findings) -> str:
     return join("\n", (f"{name} " + one_line(verdict) for name, verdict in findings.verdicts.items()))
 
 
-def decode_findings(query: str, text: str) -> Optional[Findings]:
+def decode_findings(query: str, text: str) -> Findings | None:
     """Decode a reply of format 1. Return None if the request is not a query."""
     if query == "quorum":
         waits, *lines = text.split("\n")

@@ -4,8 +4,9 @@ A round is identified by the GUID of its snapshot, and 0 means none. Times (`*_a
 monotonic clock.
 """
 
+from collections.abc import Mapping
 from dataclasses import field
-from typing import Final, Mapping, Optional
+from typing import Final
 
 from sundog.core.ledger import formats
 from sundog.records import dataclass
@@ -65,7 +66,7 @@ class LocalCopy:
     started_txg: int = field(default=0, metadata=formats.IN_FOURTH)
 
     @property
-    def latest_timeline(self) -> Optional[int]:
+    def latest_timeline(self) -> int | None:
         """The timeline that the copy is on, or None if it reports no history."""
         return next((timeline for timeline, _ in self.history), None)
 
@@ -84,9 +85,9 @@ class LocalCopy:
 class AcknowledgedRound:
     """The last round that one standby has acknowledged as durable."""
 
-    taken_at: Optional[float] = None  # just before the round's snapshot; None if the standby has acknowledged none
+    taken_at: float | None = None  # just before the round's snapshot; None if the standby has acknowledged none
     epoch: int = 0  # of the order under which the round was taken
-    bytes_behind: Optional[int] = None
+    bytes_behind: int | None = None
     fault: str = ""  # a short code, such as "no-space", while replication to this standby fails
     suspended_s: float = 0.0  # the source's pool has been suspended for at least this long since `taken_at`
     is_outdated: bool = False  # the dataset of the stopped group has changed since this standby's final round
@@ -112,8 +113,8 @@ class ReplicaStatus:
     epoch: int
     copy: LocalCopy = LocalCopy()
     standbys: Mapping[str, AcknowledgedRound] = field(default_factory=dict)
-    final: Optional[FinalOutcome] = None
-    copy_read_at: Optional[float] = None  # just before `copy` was read from the pool; None if unknown
+    final: FinalOutcome | None = None
+    copy_read_at: float | None = None  # just before `copy` was read from the pool; None if unknown
     is_suspended: bool = False  # this node's pool
 
 
@@ -142,9 +143,9 @@ class ReplicaPermit:
 class StandbyLag:
     """How far one standby is behind the sender of a heartbeat, when that was sent."""
 
-    lag_s: Optional[float]  # the age of its last round of this epoch, less `suspended_s`; None if it has none
+    lag_s: float | None  # the age of its last round of this epoch, less `suspended_s`; None if it has none
     peak_s: float = 0.0  # the lag that is expected just before its next acknowledgement
-    bytes_behind: Optional[int] = None
+    bytes_behind: int | None = None
     fault: str = ""
     # The source's pool has been suspended for at least this long since that round was taken.
     suspended_s: float = field(default=0.0, metadata=formats.IN_FOURTH)
@@ -156,9 +157,9 @@ class ReplicaBeat:
 
     group: str
     epoch: int
-    copy: Optional[LocalCopy] = None  # None unless the service has reported it under the current order
+    copy: LocalCopy | None = None  # None unless the service has reported it under the current order
     is_active: bool = False  # the group is, or may be, active on the sender
-    active_s: Optional[float] = None  # it has been active for at most this long; None if unknown
+    active_s: float | None = None  # it has been active for at most this long; None if unknown
     lags: Mapping[str, StandbyLag] = field(default_factory=dict)
     final: Mapping[str, int] = field(default_factory=dict)  # the standbys that have a final round, and its GUID
     is_final_over: bool = False  # the first final round of this stop has succeeded, failed or timed out

@@ -8,8 +8,9 @@ number becomes one that matches nothing in the ledger. The leader's handlers ans
 """
 
 import math
+from collections.abc import Callable, Mapping
 from dataclasses import replace
-from typing import Any, Callable, Mapping, Optional, get_args
+from typing import Any, get_args
 
 from sundog.core.cause.truncation import truncate_reason
 from sundog.core.ledger._resource_stops import StopRecord
@@ -104,40 +105,40 @@ def _decode_restore(ask: Ask) -> requests.RestoreKeptData:
     return requests.RestoreKeptData(ask.group, ask.node, epoch, guid, timeline)
 
 
-def _encode_expiry(expired_at: Optional[int]) -> str:
+def _encode_expiry(expired_at: int | None) -> str:
     return "" if expired_at is None else str(expired_at)
 
 
-def _decode_expiry(text: str) -> Optional[int]:
+def _decode_expiry(text: str) -> int | None:
     return _decode_number(text) if text else None
 
 
-def encode_incarnation(incarnation: Optional[int]) -> tuple[str, ...]:
+def encode_incarnation(incarnation: int | None) -> tuple[str, ...]:
     """Return a coordinator's incarnation as `Ask.voters` carries it."""
     return () if incarnation is None else (str(incarnation),)
 
 
-def _decode_incarnation(values: tuple[str, ...]) -> Optional[int]:
+def _decode_incarnation(values: tuple[str, ...]) -> int | None:
     try:
         return int(values[0]) if values else None
     except ValueError:
         return None
 
 
-def encode_maintenance(record: Optional[MaintenanceRecord]) -> tuple[str, ...]:
+def encode_maintenance(record: MaintenanceRecord | None) -> tuple[str, ...]:
     """Return a maintenance record as `Ask.voters` carries it."""
     if record is None:
         return ()
     return (record.reason, record.by, str(record.since), str(record.until), "fails-over" if record.fails_over else "")
 
 
-def _encode_suspender(record: Optional[MaintenanceRecord], which: str = OWN) -> dict[str, tuple[str, ...]]:
+def _encode_suspender(record: MaintenanceRecord | None, which: str = OWN) -> dict[str, tuple[str, ...]]:
     """Return the caller, and the suspensions that a `resume` ends, as `Ask.extends` carries them."""
     caller = record.caller if record else ""
     return {"caller": (caller,), "which": (which,)} if caller or which != OWN else {}
 
 
-def _decode_maintenance(ask: Ask) -> Optional[MaintenanceRecord]:
+def _decode_maintenance(ask: Ask) -> MaintenanceRecord | None:
     """The receiver shortens the texts of a maintenance record."""
     try:
         reason, by, since, until, fails_over = ask.voters
@@ -219,7 +220,7 @@ def _decode_fence_findings(ask: Ask) -> requests.RecordFenceFindings:
     return requests.RecordFenceFindings(ask.node, before, _decode_fence_record(values[5:10], values[13:16], host_after))
 
 
-def encode_stretch(stretch: Optional[TimeoutMultiplier]) -> tuple[str, ...]:
+def encode_stretch(stretch: TimeoutMultiplier | None) -> tuple[str, ...]:
     """Return a timeout multiplier as `Ask.voters` carries it. The sender shortens its texts."""
     if stretch is None:
         return ()
@@ -232,7 +233,7 @@ def encode_stretch(stretch: Optional[TimeoutMultiplier]) -> tuple[str, ...]:
     )
 
 
-def _decode_stretch(values: tuple[str, ...]) -> Optional[TimeoutMultiplier]:
+def _decode_stretch(values: tuple[str, ...]) -> TimeoutMultiplier | None:
     try:
         factor, reason, by, since, until = values
         stretch = TimeoutMultiplier(float(factor), reason, by, int(since), int(until))

@@ -4,8 +4,8 @@ request_codec.py converts them to and from `frames.Ask`, their form on the wire.
 leader's handler for each class. An empty string or tuple means that the field is not set.
 """
 
+from collections.abc import Mapping
 from dataclasses import field
-from typing import Mapping, Optional, Union
 
 from sundog.core.ledger._patch_run import PatchRun
 from sundog.core.ledger._release import Release
@@ -128,7 +128,7 @@ class SwitchResource:
     group: str
     resource: str
     is_stop: bool
-    record: Optional[StopRecord]  # for a start, it names the author; None if it is unreadable
+    record: StopRecord | None  # for a start, it names the author; None if it is unreadable
     may_overrule: bool = False  # the author may replace or remove the record of another user
 
 
@@ -208,7 +208,7 @@ class ApplyConfiguration:
     live_groups: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     # Nodes are added or removed. A leader of the first release cannot judge that, and refuses the request as unknown.
     changes_members: bool = False
-    release: Optional[Release] = None  # the removed resources that keep running
+    release: Release | None = None  # the removed resources that keep running
 
 
 @dataclass(frozen=True)
@@ -269,7 +269,7 @@ class DetachNode:
 
     node: str
     boot_id: str
-    incarnation: Optional[int]  # of the coordinator that asks; None: missing or unreadable on the wire
+    incarnation: int | None  # of the coordinator that asks; None: missing or unreadable on the wire
 
 
 @dataclass(frozen=True)
@@ -278,7 +278,7 @@ class AttachNode:
 
     node: str
     boot_id: str
-    incarnation: Optional[int]  # as in DetachNode
+    incarnation: int | None  # as in DetachNode
 
 
 @dataclass(frozen=True)
@@ -322,14 +322,14 @@ class ChangeRights:
 class RecordPatchRun:
     """Replace the previous revision of the ledger's patch run. It needs format 6."""
 
-    run: Optional[PatchRun]
+    run: PatchRun | None
 
 
 @dataclass(frozen=True)
 class BeginMaintenance:
     """Drain `node` if it is set, else suspend `group` if it is set, else suspend the cluster."""
 
-    record: Optional[MaintenanceRecord]  # None: missing or unreadable on the wire
+    record: MaintenanceRecord | None  # None: missing or unreadable on the wire
     group: str = ""  # or one resource or monitor, as in Cluster.parts
     node: str = ""
     accepts_outage: bool = False  # even if a serving application would not start again; needs format 8
@@ -341,8 +341,8 @@ class EndMaintenance:
 
     group: str = ""
     node: str = ""
-    expired_at: Optional[int] = None  # end it only if this is its `until`; None: end it in any case
-    record: Optional[MaintenanceRecord] = None  # who ends it, and when
+    expired_at: int | None = None  # end it only if this is its `until`; None: end it in any case
+    record: MaintenanceRecord | None = None  # who ends it, and when
     which: str = "own"  # the suspensions to end, as in ledger/_suspensions.py
     may_overrule: bool = True  # the author may end the suspensions of other users
 
@@ -351,7 +351,7 @@ class EndMaintenance:
 class StretchTimeouts:
     """Multiply the timeouts of a group or of the cluster for a while."""
 
-    stretch: Optional[TimeoutMultiplier]  # None: missing or unreadable on the wire
+    stretch: TimeoutMultiplier | None  # None: missing or unreadable on the wire
     group: str = ""  # empty: the cluster
 
 
@@ -360,7 +360,7 @@ class ResetTimeouts:
     """End what StretchTimeouts began."""
 
     group: str = ""  # empty: the cluster
-    expired_at: Optional[int] = None  # end it only if this is its `until`; None: end it in any case
+    expired_at: int | None = None  # end it only if this is its `until`; None: end it in any case
 
 
 # ---- queries, which change nothing
@@ -410,56 +410,56 @@ class UnknownRequest:
     group: str = ""
 
 
-GroupRequest = Union[
-    OnlineGroup,
-    StartDespiteSilentSite,
-    OfflineGroup,
-    MoveGroup,
-    HandOverGroup,
-    RestartGroup,
-    ClearFailures,
-    AcceptIdentity,
-    QueryPlacement,
-    UnknownRequest,
-]
-PlannedRequest = Union[OnlineGroup, MoveGroup, RestartGroup, OnlineGroups, BeginMaintenance]
-BatchRequest = Union[OnlineGroups, OfflineGroups, ClearGroups]
-LeaderRequest = Union[
-    GroupRequest,
-    BatchRequest,
-    AcceptDataLoss,
-    PauseReplica,
-    SwitchResource,
-    RestoreKeptData,
-    StopCluster,
-    StartCluster,
-    MoveVotes,
-    AbandonTakeover,
-    OpenFailbackWindow,
-    ApplyConfiguration,
-    BeginProbation,
-    EndProbation,
-    VacateNodes,
-    PrepareRemoval,
-    CancelRemoval,
-    ReplaceNode,
-    DetachNode,
-    AttachNode,
-    FenceNode,
-    ConfirmFence,
-    RecordFenceFindings,
-    RecordPatchRun,
-    ChangeRights,
-    BeginMaintenance,
-    EndMaintenance,
-    StretchTimeouts,
-    ResetTimeouts,
-    QueryQuorum,
-    QueryLinks,
-    QueryFitness,
-    QueryStandbys,
-    QueryShutdown,
-]
+GroupRequest = (
+    OnlineGroup
+    | StartDespiteSilentSite
+    | OfflineGroup
+    | MoveGroup
+    | HandOverGroup
+    | RestartGroup
+    | ClearFailures
+    | AcceptIdentity
+    | QueryPlacement
+    | UnknownRequest
+)
+PlannedRequest = OnlineGroup | MoveGroup | RestartGroup | OnlineGroups | BeginMaintenance
+BatchRequest = OnlineGroups | OfflineGroups | ClearGroups
+LeaderRequest = (
+    GroupRequest
+    | BatchRequest
+    | AcceptDataLoss
+    | PauseReplica
+    | SwitchResource
+    | RestoreKeptData
+    | StopCluster
+    | StartCluster
+    | MoveVotes
+    | AbandonTakeover
+    | OpenFailbackWindow
+    | ApplyConfiguration
+    | BeginProbation
+    | EndProbation
+    | VacateNodes
+    | PrepareRemoval
+    | CancelRemoval
+    | ReplaceNode
+    | DetachNode
+    | AttachNode
+    | FenceNode
+    | ConfirmFence
+    | RecordFenceFindings
+    | RecordPatchRun
+    | ChangeRights
+    | BeginMaintenance
+    | EndMaintenance
+    | StretchTimeouts
+    | ResetTimeouts
+    | QueryQuorum
+    | QueryLinks
+    | QueryFitness
+    | QueryStandbys
+    | QueryShutdown
+)
 
 
 @dataclass(frozen=True)

@@ -1,6 +1,7 @@
 """The result of core/group/service_verdict.py, as the coordinator passes it to the core and the history."""
 
-from typing import Mapping, NamedTuple, Optional
+from collections.abc import Mapping
+from typing import NamedTuple
 
 from sundog.core.cause.codes import NO_CAUSE, Cause
 
@@ -15,7 +16,7 @@ class ServiceAssessment(NamedTuple):
     #: The checks that have had only bad results since a start. They prolong an outage, but are no failure yet.
     warming_up: frozenset[str] = frozenset()
     #: Why not all resources run. A failure remains the reason until they do.
-    stoppage: Optional[Cause] = None
+    stoppage: Cause | None = None
     #: The resources that must run again. A suspension does not end an outage that has begun before it.
     stopped: frozenset[str] = frozenset()
     #: The checks that were suspended before the outage began, and so cannot prolong it.

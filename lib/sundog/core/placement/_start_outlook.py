@@ -5,7 +5,8 @@ from the heartbeats, and a coordinator that has just checked the nodes reads the
 needs its own resources, and every critical one, because the group does not stay on a node without those.
 """
 
-from typing import Collection, Mapping, NamedTuple, Optional
+from collections.abc import Collection, Mapping
+from typing import NamedTuple
 
 from sundog.config.model import Group
 from sundog.core.ledger._start_facts import StartFacts
@@ -42,7 +43,7 @@ def judge_starts(group: Group, of_node: StartFacts, of_owner: StartFacts) -> dic
 
 
 def list_outages(
-    group: Group, of_node: StartFacts, of_owner: StartFacts, stopping: Optional[Collection[str]] = None
+    group: Group, of_node: StartFacts, of_owner: StartFacts, stopping: Collection[str] | None = None
 ) -> dict[str, Outlook]:
     """Return the applications that serve now, and would not start on the node.
 

@@ -5,7 +5,6 @@ share of capacity in use, and the others by their number. A group with automatic
 """
 
 from dataclasses import replace
-from typing import Optional
 
 from sundog.config.model import Cluster, Group
 from sundog.core.ledger.ledger import ONLINE, Ledger
@@ -106,7 +105,7 @@ class _Balancer:
 
     def _choose_best(
         self, units: list[list[Group]], source: str, target: str, sized: bool, level: float
-    ) -> Optional[list[Group]]:
+    ) -> list[Group] | None:
         """Choose the groups whose move minimises the higher load of the two nodes. Ties go to the lowest priority."""
         load = self._load
         options = []

@@ -9,8 +9,8 @@ standby, or a request names it; ordering, affinity and anti-affinity allow it; t
 planned move must also leave every serving application able to start (_start_outlook.py).
 """
 
+from collections.abc import Container, Mapping, Sequence
 from dataclasses import field, replace
-from typing import Container, Mapping, Optional, Sequence
 
 from sundog.config.model import Cluster, Group
 from sundog.core.cause import codes, sentences
@@ -44,7 +44,7 @@ class NodeConditions:
     not_ready: Mapping[str, NodeReadiness] = field(default_factory=dict)  # by node
     awaited: bool = False
     blocked_groups: Mapping[str, str] = field(default_factory=dict)  # group -> the reason why no node may run it now
-    load: Optional[LoadIndex] = None  # None: each group is placed without regard to the others
+    load: LoadIndex | None = None  # None: each group is placed without regard to the others
     copies: Mapping[str, Copies] = field(default_factory=dict)  # of each offline replicated group, as reported
     drained: tuple[str, ...] = ()  # the nodes in `down` that are up, and only being emptied
     newcomers: tuple[str, ...] = ()  # the nodes that have just come up, so that their reports on copies may be due
@@ -59,7 +59,7 @@ class NodeConditions:
     accepts_outage: bool = False  # an operator lets planned work stop an application that would not start again
     is_drain: bool = False  # the move is part of a drain that the ledger does not have yet
 
-    def are_separated(self, node: str, other: Optional[str]) -> bool:
+    def are_separated(self, node: str, other: str | None) -> bool:
         """Return whether the leader has a link to only one of the two, so that neither can check the other."""
         return (node in self.relayed) != (other in self.relayed)
 
@@ -92,7 +92,7 @@ def assume_drained(nodes: NodeConditions, node: str) -> NodeConditions:
     return replace(assume_down(nodes, {node: msg("it is drained")}), drained=drained, is_drain=True)
 
 
-def assume_available(nodes: NodeConditions, names: Container[Optional[str]]) -> NodeConditions:
+def assume_available(nodes: NodeConditions, names: Container[str | None]) -> NodeConditions:
     """Return the conditions in which these nodes are neither down nor drained."""
     return replace(nodes, down={node: reason for node, reason in nodes.down.items() if node not in names})
 
@@ -132,12 +132,12 @@ def assume_request(group: Group, node: str, nodes: NodeConditions, ledger: Ledge
     return replace(nodes, named=node) if is_manual else nodes
 
 
-def objection(group: Group, node: str, nodes: NodeConditions, ledger: Ledger) -> Optional[str]:
+def objection(group: Group, node: str, nodes: NodeConditions, ledger: Ledger) -> str | None:
     """Return the first reason why `node` cannot run the group, or None if it can."""
     return node_objection(group, node, nodes, ledger) or constraint_objection(group, node, nodes, ledger)
 
 
-def node_objection(group: Group, node: str, nodes: NodeConditions, ledger: Ledger) -> Optional[str]:
+def node_objection(group: Group, node: str, nodes: NodeConditions, ledger: Ledger) -> str | None:
     """Return a reason why the node cannot run the group that does not depend on where other groups run, or None."""
     entry = ledger.groups.get(group.name, NEW_ENTRY)
     return (
@@ -149,7 +149,7 @@ def node_objection(group: Group, node: str, nodes: NodeConditions, ledger: Ledge
     )
 
 
-def outage_objection(group: Group, node: str, nodes: NodeConditions, ledger: Ledger) -> Optional[str]:
+def outage_objection(group: Group, node: str, nodes: NodeConditions, ledger: Ledger) -> str | None:
     """Return the serving applications that a planned stop would cost, because they would not start on the node."""
     entry = ledger.groups.get(group.name, NEW_ENTRY)
     of_node = nodes.find_start_facts(group.name, node)
@@ -182,7 +182,7 @@ def is_outage_accepted(entry: GroupEntry, ledger: Ledger) -> bool:
     return has_consent or not supports(ledger.format, Feature.START_FACTS)
 
 
-def manual_objection(group: Group, node: str, nodes: NodeConditions, entry: GroupEntry) -> Optional[str]:
+def manual_objection(group: Group, node: str, nodes: NodeConditions, entry: GroupEntry) -> str | None:
     """Return the command that takes over, if the node is a manual standby that no request names. Otherwise None."""
     if not group.has_manual_standbys or node == nodes.named:
         return None
@@ -205,12 +205,12 @@ def only_awaits_reports(group: Group, node: str, nodes: NodeConditions, ledger: 
     )
 
 
-def absence_objection(node: str, nodes: NodeConditions) -> Optional[str]:
+def absence_objection(node: str, nodes: NodeConditions) -> str | None:
     """Return why the node gets no group at all, or None. No consent and no last resort overrides a shutdown."""
     return nodes.down.get(node) or nodes.not_ready.get(node, NO_OBJECTIONS).shutdown_reason
 
 
-def _host_objection(group: Group, node: str, nodes: NodeConditions, entry: GroupEntry) -> Optional[str]:
+def _host_objection(group: Group, node: str, nodes: NodeConditions, entry: GroupEntry) -> str | None:
     if node not in group.nodes:
         return msg("not among the nodes of {group}: {nodes}", group=group.name, nodes=", ".join(group.nodes))
     readiness = nodes.not_ready.get(node, NO_OBJECTIONS)
@@ -227,7 +227,7 @@ def _host_objection(group: Group, node: str, nodes: NodeConditions, entry: Group
     )
 
 
-def silent_site_objection(group: Group, entry: GroupEntry) -> Optional[str]:
+def silent_site_objection(group: Group, entry: GroupEntry) -> str | None:
     """Return why the group starts on no node while another site may be running it, or None (rule 24)."""
     if not entry.awaited_sites:
         return None
@@ -242,7 +242,7 @@ def describe_site_consent(group: str) -> str:
     return msg("if you are sure that it has not, run 'sundog group online {group} --despite-silent-site'", group=group)
 
 
-def storage_objection(group: Group, node: str, nodes: NodeConditions, ledger: Ledger) -> Optional[str]:
+def storage_objection(group: Group, node: str, nodes: NodeConditions, ledger: Ledger) -> str | None:
     """Return why a replicated dataset, or the shared pool under one, keeps the group off the node, or None."""
     entry = ledger.groups.get(group.name, NEW_ENTRY)
     if group.pool_users and entry.state in (STARTING, ONLINE) and entry.owner != node:
@@ -251,7 +251,7 @@ def storage_objection(group: Group, node: str, nodes: NodeConditions, ledger: Le
     return reason or replica_objection(group, node, nodes, entry, ledger)
 
 
-def _pool_objection(user: Group, node: str, nodes: NodeConditions, ledger: Ledger) -> Optional[str]:
+def _pool_objection(user: Group, node: str, nodes: NodeConditions, ledger: Ledger) -> str | None:
     """Return why the group's shared pool cannot be on this node of the pool's group, or None."""
     name = user.pool_group
     entry = ledger.groups.get(user.name, NEW_ENTRY)
@@ -283,7 +283,7 @@ def _pool_objection(user: Group, node: str, nodes: NodeConditions, ledger: Ledge
     return _follower_objection([name, *others], node, nodes, ledger) or constraint_objection(pool, node, nodes, ledger)
 
 
-def _follower_objection(names: Sequence[str], node: str, nodes: NodeConditions, ledger: Ledger) -> Optional[str]:
+def _follower_objection(names: Sequence[str], node: str, nodes: NodeConditions, ledger: Ledger) -> str | None:
     """Return why one of these groups, which a shared pool ties together, cannot move to the node, or None."""
     for group in (nodes.load.groups[name] for name in names) if nodes.load is not None else ():
         entry = ledger.groups.get(group.name, NEW_ENTRY)
@@ -300,8 +300,8 @@ def _follower_objection(names: Sequence[str], node: str, nodes: NodeConditions, 
 
 
 def replica_objection(
-    group: Group, node: str, nodes: NodeConditions, entry: GroupEntry, ledger: Optional[Ledger] = None
-) -> Optional[str]:
+    group: Group, node: str, nodes: NodeConditions, entry: GroupEntry, ledger: Ledger | None = None
+) -> str | None:
     """Return why the node's copy of a replicated dataset keeps the group off it, or None (rule 18)."""
     if group.replica is None:
         return None
@@ -315,7 +315,7 @@ def replica_objection(
     return data_placement.failover_objection(entry, node) if is_unreachable and not nodes.is_switchover else None
 
 
-def _is_source_able(group: Group, nodes: NodeConditions, entry: GroupEntry, ledger: Optional[Ledger]) -> bool:
+def _is_source_able(group: Group, nodes: NodeConditions, entry: GroupEntry, ledger: Ledger | None) -> bool:
     """Return whether a node with the source's copy has no fault of its own. A stray, for one, justifies no loss."""
     source = "" if entry.replica is None else entry.replica.source
     is_shared = source in group.pool_nodes
@@ -330,14 +330,14 @@ def _is_source_able(group: Group, nodes: NodeConditions, entry: GroupEntry, ledg
     )
 
 
-def takeover_objection(group: Group, node: str, nodes: NodeConditions, ledger: Ledger) -> Optional[str]:
+def takeover_objection(group: Group, node: str, nodes: NodeConditions, ledger: Ledger) -> str | None:
     """Return why the node could not take a running group over if its owner failed now, or None."""
     return objection(group, node, nodes, ledger) or data_placement.failover_objection(
         ledger.groups.get(group.name, NEW_ENTRY), node
     )
 
 
-def standby_objection(group: Group, node: str, nodes: NodeConditions, ledger: Ledger) -> Optional[str]:
+def standby_objection(group: Group, node: str, nodes: NodeConditions, ledger: Ledger) -> str | None:
     """Return why the node is not a ready standby of the group, or None. A manual standby can be ready too."""
     replica = ledger.groups.get(group.name, NEW_ENTRY).replica
     # With `max_loss: 0s` no failover is automatic, so a standby only has to be ready for a switchover.
@@ -345,7 +345,7 @@ def standby_objection(group: Group, node: str, nodes: NodeConditions, ledger: Le
     return check(group, node, assume_request(group, node, nodes, ledger), ledger)
 
 
-def stray_objection(entry: GroupEntry, node: str) -> Optional[str]:
+def stray_objection(entry: GroupEntry, node: str) -> str | None:
     """Return the stray that keeps the group off this node, or None (rule 14).
 
     Strays keep a group off every node, with two exceptions. An offline group may start on a node where it can adopt all
@@ -359,7 +359,7 @@ def stray_objection(entry: GroupEntry, node: str) -> Optional[str]:
     return None
 
 
-def constraint_objection(group: Group, node: str, nodes: NodeConditions, ledger: Ledger) -> Optional[str]:
+def constraint_objection(group: Group, node: str, nodes: NodeConditions, ledger: Ledger) -> str | None:
     """Return the reason why ordering, affinity, anti-affinity or capacity rules out the node, or None.
 
     A running group takes its affinity partners along, so the node must be able to run them too.
@@ -396,7 +396,7 @@ def placed_partners(group: Group, load: LoadIndex, ledger: Ledger) -> list[Group
     ]
 
 
-def partner_objection(partners: Sequence[Group], node: str, nodes: NodeConditions, ledger: Ledger) -> Optional[str]:
+def partner_objection(partners: Sequence[Group], node: str, nodes: NodeConditions, ledger: Ledger) -> str | None:
     """Return the reason why one of these affinity partners cannot move to the node, or None."""
     for partner in partners:
         reason = (
@@ -410,7 +410,7 @@ def partner_objection(partners: Sequence[Group], node: str, nodes: NodeCondition
     return None
 
 
-def dependency_objection(group: Group, ledger: Ledger, placed_with: Sequence[str] = ()) -> Optional[str]:
+def dependency_objection(group: Group, ledger: Ledger, placed_with: Sequence[str] = ()) -> str | None:
     """Return a reason if the group can start nowhere because a dependency (`after`) is down and not about to start."""
     for name in group.rules.after:
         entry = ledger.groups.get(name, NEW_ENTRY)

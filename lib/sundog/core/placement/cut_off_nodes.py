@@ -5,7 +5,7 @@ finding may be wrong, and the network may return. A group leaves an owner that i
 to be better off, so it cannot pass back and forth.
 """
 
-from typing import Mapping, Optional
+from collections.abc import Mapping
 
 from sundog.config.model import Group
 from sundog.core.ledger.ledger import ONLINE, GroupEntry
@@ -15,12 +15,12 @@ from sundog.messages import msg
 LostNetworks = Mapping[str, tuple[LostNetwork, ...]]  # by node
 
 
-def find_loss(group: Group, node: Optional[str], lost: LostNetworks) -> Optional[LostNetwork]:
+def find_loss(group: Group, node: str | None, lost: LostNetworks) -> LostNetwork | None:
     """Return the first of the group's networks from which the node is cut off, or None."""
     return next((loss for loss in lost.get(node or "", ()) if group.name in loss.groups), None)
 
 
-def move_objection(group: Group, node: str, entry: GroupEntry, lost: LostNetworks) -> Optional[str]:
+def move_objection(group: Group, node: str, entry: GroupEntry, lost: LostNetworks) -> str | None:
     """Return why a running group is better off on its owner than on this node, or None."""
     loss = find_loss(group, node, lost)
     if loss is None or entry.state != ONLINE or node == entry.owner:
@@ -38,7 +38,7 @@ def describe_loss(loss: LostNetwork) -> str:
 
 
 def find_unproven_targets(
-    group: Group, owner: Optional[str], lost: LostNetworks, sites: Mapping[str, tuple[str, ...]]
+    group: Group, owner: str | None, lost: LostNetworks, sites: Mapping[str, tuple[str, ...]]
 ) -> dict[str, str]:
     """Return the nodes to which the group must not fail over from an owner that is cut off, each with the reason."""
     loss = find_loss(group, owner, lost)

@@ -3,8 +3,8 @@
 Only a stop that begins in the current change of the ledger affects other groups. A new constraint alone stops nothing.
 """
 
+from collections.abc import Mapping
 from dataclasses import replace
-from typing import Mapping
 
 from sundog.config.model import Group
 from sundog.core.cause import codes

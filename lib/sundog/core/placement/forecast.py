@@ -2,8 +2,8 @@
 (core/placement/scheduler.py).
 """
 
+from collections.abc import Mapping
 from dataclasses import replace
-from typing import Mapping, Optional
 
 from sundog.config.model import Cluster
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, STOPPING, GroupState, Ledger, Member
@@ -15,9 +15,7 @@ from sundog.messages import msg
 _COMPLETED_STATE: dict[GroupState, GroupState] = {STARTING: ONLINE, STOPPING: OFFLINE}
 
 
-def stable_ledger(
-    cluster: Cluster, ledger: Optional[Ledger] = None, down: Optional[Mapping[str, str]] = None
-) -> Ledger:
+def stable_ledger(cluster: Cluster, ledger: Ledger | None = None, down: Mapping[str, str] | None = None) -> Ledger:
     """Return the ledger once all groups have settled. The default is a new cluster with all its nodes up."""
     return run_forecast(cluster, NodeConditions(down or {}), ledger or Ledger())[0]
 

@@ -3,7 +3,7 @@
 core/placement/constraints.py has the constraints, and core/placement/ranking.py ranks the nodes that satisfy them.
 """
 
-from typing import Iterable, Iterator, Mapping, Optional
+from collections.abc import Iterable, Iterator, Mapping
 
 from sundog.config.model import Cluster, Group
 from sundog.core.cause.message_splicing import one_line, parenthesise_first_clause
@@ -54,7 +54,7 @@ class Candidate:
 class Placement:
     """The node chosen for a group, and the verdicts on all its nodes."""
 
-    node: Optional[str]  # None: no node is chosen, and each candidate gives the reason
+    node: str | None  # None: no node is chosen, and each candidate gives the reason
     candidates: tuple[Candidate, ...]
 
     @property
@@ -133,7 +133,7 @@ def place_group(group: Group, nodes: NodeConditions, ledger: Ledger) -> Placemen
 
 def evaluate_nodes(
     group: Group,
-    home: Optional[str],
+    home: str | None,
     nodes: NodeConditions,
     ledger: Ledger,
     fits: str = FITS,
@@ -185,7 +185,7 @@ def find_targets(group: Group, nodes: NodeConditions, ledger: Ledger) -> Iterato
     return ranking.find_able_nodes(group, nodes, ledger, set(group.nodes) - {ledger.groups[group.name].owner})
 
 
-def choose_target(group: Group, nodes: NodeConditions, ledger: Ledger) -> Optional[str]:
+def choose_target(group: Group, nodes: NodeConditions, ledger: Ledger) -> str | None:
     return next(find_targets(group, nodes, ledger), None)
 
 

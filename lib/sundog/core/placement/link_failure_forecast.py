@@ -3,9 +3,9 @@
 As in core/lead/failover.py, such a group fails over if another node could run it now, and otherwise stays where it is.
 """
 
+from collections.abc import Collection, Mapping
 from dataclasses import replace
 from ipaddress import ip_address, ip_network
-from typing import Collection, Mapping
 
 from sundog.config.fields import Cidr
 from sundog.config.model import Cluster, LanLink

@@ -8,8 +8,8 @@ A request that names a manual standby is recorded in the group's entry, and allo
 core/lead/takeover_requests.py withdraws a request that cannot be carried out promptly.
 """
 
+from collections.abc import Container, Mapping
 from dataclasses import replace
-from typing import Container, Mapping
 
 from sundog.config.model import Group
 from sundog.core.cause import codes

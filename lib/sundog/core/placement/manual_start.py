@@ -1,7 +1,7 @@
 """Implements `start: manual`. Such a group waits for an operator when it is new, and after all hosts were down."""
 
+from collections.abc import Mapping
 from dataclasses import replace
-from typing import Mapping, Optional
 
 from sundog.config.model import Cluster
 from sundog.core.cause import codes
@@ -18,7 +18,7 @@ class ColdStart:
     """
 
     def __init__(self) -> None:
-        self._boots: Optional[Mapping[str, str]] = None
+        self._boots: Mapping[str, str] | None = None
         self._epochs: dict[str, int] = {}
 
     def interrupted_groups(self, cluster: Cluster, ledger: Ledger, peers: Membership) -> set[str]:

@@ -3,7 +3,7 @@
 A group counts on its owner until its stop is confirmed. It also counts on the node to which it is moving.
 """
 
-from typing import Collection, Iterable, Mapping, Optional, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from sundog.config.model import Cluster, Group
 from sundog.core.cause import codes
@@ -14,7 +14,7 @@ _DIGITS = 3  # amounts have at most this many decimals, so rounding keeps sums e
 _TOLERANCE = 1e-4
 
 
-def reserved_node(entry: GroupEntry) -> Optional[str]:
+def reserved_node(entry: GroupEntry) -> str | None:
     """Return the node that reserves capacity for a group that is moving or restarting, or None."""
     if entry.restarter:
         return entry.owner
@@ -106,7 +106,7 @@ class LoadIndex:
                 used[unit] = round(used.get(unit, 0.0) + sign * amount, _DIGITS)
         return used
 
-    def objection(self, coming: Sequence[Group], node: str, going: Collection[str] = ()) -> Optional[str]:
+    def objection(self, coming: Sequence[Group], node: str, going: Collection[str] = ()) -> str | None:
         """Return the reason why these groups cannot all run on the node after the `going` groups have left, or None."""
         for group in coming:
             for other in group.rules.apart:
@@ -133,7 +133,7 @@ class LoadIndex:
                     spare[unit] += amount
         return spare
 
-    def groups_to_displace(self, coming: Sequence[Group], node: str, may_stop: Collection[str]) -> Optional[list[str]]:
+    def groups_to_displace(self, coming: Sequence[Group], node: str, may_stop: Collection[str]) -> list[str] | None:
         """Return the groups that must leave the node so that the coming groups fit, or None if that is not possible.
 
         Groups that are already stopping are chosen first, then those with the lowest priority. No group is displaced

@@ -4,8 +4,8 @@ meanwhile.
 `GroupEntry.restarter` is the node whose coordinator will request the start after it has applied a configuration.
 """
 
+from collections.abc import Callable, Mapping
 from dataclasses import replace
-from typing import Callable, Mapping, Optional
 
 from sundog.config.model import Group
 from sundog.core.cause import codes
@@ -41,7 +41,7 @@ def advance_restarts(
     groups: Mapping[str, Group],
     before: Ledger,
     ledger: Ledger,
-    describe_loss: Optional[Callable[[str], Cause]] = None,
+    describe_loss: Callable[[str], Cause] | None = None,
 ) -> Ledger:
     """Make the leader take over the restarts of a coordinator that is gone, and finish the leader's own restarts.
 

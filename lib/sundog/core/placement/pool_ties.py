@@ -5,8 +5,8 @@ goes to the pool, and fetches the pool only if it cannot run there. On a node wi
 and the pool stays online to receive its rounds.
 """
 
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from typing import Mapping, Optional, Sequence
 
 from sundog.config.model import Group
 from sundog.core.cause import codes
@@ -17,7 +17,7 @@ from sundog.core.placement import state_transitions
 from sundog.core.replica import shared_copy
 
 
-def locate_pool(user: Group, ledger: Ledger) -> Optional[str]:
+def locate_pool(user: Group, ledger: Ledger) -> str | None:
     """Return the member that has the user's pool or is about to get it, or None."""
     pool = ledger.groups.get(user.pool_group, NEW_ENTRY)
     if pool.state == OFFLINE and pool.cause.code in codes.WITHOUT_NODE:

@@ -7,8 +7,8 @@ on the node where that costs least. If no node passes at all, the last resort is
 before it failed, and then a node whose check gave no result.
 """
 
+from collections.abc import Container, Iterator, Sequence
 from dataclasses import replace
-from typing import Container, Iterator, Optional, Sequence
 
 from sundog.config.model import Group
 from sundog.core.cause import codes
@@ -120,7 +120,7 @@ def _rank_by_links(order: Sequence[str], entry: GroupEntry, nodes: NodeCondition
     return sorted(order, key=lambda node: sum(nodes.are_separated(node, other) for other in ledger.members))
 
 
-def choose_node(group: Group, nodes: NodeConditions, ledger: Ledger) -> Optional[NodeChoice]:
+def choose_node(group: Group, nodes: NodeConditions, ledger: Ledger) -> NodeChoice | None:
     """Choose the target of a pending move if it can still run the group, or else the best node.
 
     Return None if no node can.
@@ -165,7 +165,7 @@ def choose_node(group: Group, nodes: NodeConditions, ledger: Ledger) -> Optional
     return chosen
 
 
-def should_wait_for_node(group: Group, chosen: Optional[NodeChoice], nodes: NodeConditions, ledger: Ledger) -> bool:
+def should_wait_for_node(group: Group, chosen: NodeChoice | None, nodes: NodeConditions, ledger: Ledger) -> bool:
     """Return whether the group's first start should wait, because a better node may still join a new cluster."""
     if not nodes.awaited or ledger.groups.get(group.name, NEW_ENTRY).epoch or group.replica is not None:
         return False
@@ -195,7 +195,7 @@ def list_disruptive_retries(group: Group, nodes: NodeConditions, ledger: Ledger)
 
 def _choose_with_constraints(
     group: Group, order: Sequence[str], nodes: NodeConditions, load: LoadIndex, ledger: Ledger
-) -> Optional[NodeChoice]:
+) -> NodeChoice | None:
     """Choose a node for an offline group that has ordering, affinity, anti-affinity or capacity constraints."""
     if constraints.dependency_objection(group, ledger):
         return None
@@ -251,7 +251,7 @@ def _has_followed_in_vain(group: Group, partners: Sequence[Group], load: LoadInd
 
 def _find_room(
     groups: list[Group], order: Sequence[str], reason: str, nodes: NodeConditions, load: LoadIndex, ledger: Ledger
-) -> Optional[NodeChoice]:
+) -> NodeChoice | None:
     """Choose the first node with room for all the groups, or else the node where making room costs least."""
     group = groups[0]
     partners = tuple(partner.name for partner in groups[1:])

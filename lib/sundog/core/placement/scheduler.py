@@ -5,8 +5,8 @@ then the largest first. A group that must wait for a dependency, a displaced gro
 the meantime.
 """
 
+from collections.abc import Mapping
 from dataclasses import replace
-from typing import Mapping, Optional
 
 from sundog.config.model import Cluster, Group
 from sundog.core.cause import codes, sentences
@@ -178,7 +178,7 @@ class _Placer:
             *state_change_causes.diverted_causes(entry, objection or msg("an affinity partner cannot run there"))
         )
 
-    def _stop(self, name: str, cause: Cause, target: Optional[str]) -> None:
+    def _stop(self, name: str, cause: Cause, target: str | None) -> None:
         self._put(
             name, state_transitions.begin_stop(self._ledger.groups[name], cause, target), sentences.render_cause(cause)
         )

@@ -5,9 +5,9 @@ owner's groups are lost together: they compete for room, and one may wait for an
 groups, the leader's scheduler decides. survivor_forecast.py says whether the owner would be released at all.
 """
 
+from collections.abc import Iterable
 from dataclasses import replace
 from itertools import takewhile
-from typing import Iterable, Optional
 
 from sundog.config.model import Cluster, Group
 from sundog.core.cause import codes
@@ -36,7 +36,7 @@ class StandbyForecast:
         self._decisions: dict[str, dict[str, scheduler.PlacementDecision]] = {}  # by lost owner and group
         self._lacks_room: dict[str, bool] = {}  # by group
 
-    def find_objection(self, group: Group, node: str) -> Optional[str]:
+    def find_objection(self, group: Group, node: str) -> str | None:
         """Return why the node is no ready standby of the group, or None."""
         reason = constraints.standby_objection(group, node, self._nodes, self._ledger)
         entry = self._ledger.groups.get(group.name, NEW_ENTRY)

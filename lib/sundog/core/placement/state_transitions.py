@@ -5,8 +5,8 @@ only then does the leader assign it to the next node under a new epoch. If the s
 its owner until the stop succeeds or that node is fenced.
 """
 
+from collections.abc import Mapping
 from dataclasses import replace
-from typing import Mapping, Optional
 
 from sundog.config.model import Group
 from sundog.core.cause import codes
@@ -31,7 +31,7 @@ def should_self_fence(on_stop_failed: str) -> bool:
     return on_stop_failed == "fence"
 
 
-def begin_stop(entry: GroupEntry, cause: Cause, target: Optional[str] = None, gentle: bool = False) -> GroupEntry:
+def begin_stop(entry: GroupEntry, cause: Cause, target: str | None = None, gentle: bool = False) -> GroupEntry:
     """Begin an orderly stop of a starting or online group. In any other state, only set the new target.
 
     Pass `gentle` if the stop is not urgent. It is then aborted if the group is in use.
@@ -56,7 +56,7 @@ def begin_start(entry: GroupEntry, node: str, boot_id: str, causes: Causes, hold
     ).with_causes(*causes)
 
 
-def resource_conflict(group: Group, ledger: Ledger) -> Optional[str]:
+def resource_conflict(group: Group, ledger: Ledger) -> str | None:
     """Describe a resource of this group that another group holds now, or return None.
 
     A resource can move between groups from one configuration to the next, and a node that plans or starts a group may

@@ -6,8 +6,9 @@ A quorum device that both reach can be enough (core/disk_relay.py), but not for 
 have a quorum on their links.
 """
 
+from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Set as AbstractSet
 from dataclasses import field
-from typing import AbstractSet, Iterable, Iterator, Mapping, Optional
 
 from sundog.config.fields import quoted
 from sundog.config.model import Cluster, DiskHolder, SerialLink
@@ -32,7 +33,7 @@ NO_QUORUM = "no-quorum"
 class ClusterCondition:
     """The current leader, and the voters, paths and fence devices that have already failed."""
 
-    leader: Optional[str] = None
+    leader: str | None = None
     silent_voters: frozenset[str] = frozenset()
     silent_paths: frozenset[tuple[str, str, str]] = frozenset()  # node, peer, link
     unreached_voters: frozenset[tuple[str, str]] = frozenset()  # node, quorum device

@@ -1,7 +1,7 @@
 """Computes the results of `sundog simulate` and `sundog balance`, as plain values for JSON."""
 
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
-from typing import Iterable, Mapping, Optional
 
 from sundog.config._dispensable_votes import list_dispensable
 from sundog.config.fault_tolerance import join_with_conjunction
@@ -164,7 +164,7 @@ def _site_takeover_hint(group: Group, entry: GroupEntry, states: Mapping[str, st
     return msg("; {remedy}", remedy=remedy) if remedy and manual_standbys.is_home_site_lost(group, entry, alive) else ""
 
 
-def _active_node(entry: GroupEntry) -> Optional[str]:
+def _active_node(entry: GroupEntry) -> str | None:
     return None if entry.state == OFFLINE else entry.owner
 
 

@@ -1,6 +1,6 @@
 """Decides which failed resources a group starts without, and which of them never move it."""
 
-from typing import Collection
+from collections.abc import Collection
 
 from sundog.config.model import Group
 from sundog.core.recovery.retries import has_working_part, transitive_dependencies

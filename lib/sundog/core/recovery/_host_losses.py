@@ -19,7 +19,6 @@ This module answers from the ledger alone. The leader writes the record, and tim
 """
 
 from dataclasses import replace
-from typing import Optional
 
 from sundog.config.model import Group
 from sundog.core.cause import codes
@@ -64,7 +63,7 @@ def after_repair(entry: GroupEntry, node: str) -> GroupEntry:
     return replace(entry, host_loss=None) if is_ended else entry
 
 
-def identify_suspicion(entry: GroupEntry) -> Optional[tuple[str, int]]:
+def identify_suspicion(entry: GroupEntry) -> tuple[str, int] | None:
     """Return a value that is equal for the groups which are suspected of the same repeated panics, or None."""
     loss = entry.host_loss
     return (loss.node, loss.count) if loss is not None and loss.by_panic and loss.count >= 2 else None
@@ -79,7 +78,7 @@ def _has_half_of_suspects(neighbours: list[GroupEntry], entry: GroupEntry, ledge
     return 2 * sum(map(is_suspect, neighbours)) >= sum(map(is_suspect, ledger.groups.values()))
 
 
-def start_objection(group: Group, node: str, ledger: Ledger) -> Optional[str]:
+def start_objection(group: Group, node: str, ledger: Ledger) -> str | None:
     """Return why the hosts that an offline group has cost keep it off the node, or None."""
     entry = ledger.groups.get(group.name, NEW_ENTRY)
     loss = entry.host_loss

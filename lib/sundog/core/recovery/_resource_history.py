@@ -1,7 +1,5 @@
 """Follows one resource on its owner, and decides when it is retried there (core/recovery/retries.py)."""
 
-from typing import Optional
-
 from sundog.config.model import Steps
 from sundog.core.recovery.retries import LONGEST_PAUSE_S, NEVER, STABLE_S, Pauses, can_retry_restart, pause_s
 from sundog.core.recovery.start_speed import StartSpeed
@@ -29,7 +27,7 @@ class ResourceHistory:
         self.suspended_until = NEVER
         self._pauses = Pauses()
         self._started_at = started_at
-        self._failed_at: Optional[float] = None  # None while it is healthy, or a restart may still help
+        self._failed_at: float | None = None  # None while it is healthy, or a restart may still help
         self._has_failed_only_monitors = False
         self._has_failed_restart = False
         self._restarts_in_vain = 0

@@ -3,7 +3,7 @@
 Each round tries every node once, so a fault that passes on any one node is noticed within one pause.
 """
 
-from typing import Optional, Sequence
+from collections.abc import Sequence
 
 from sundog.core.ledger.ledger import GroupEntry
 from sundog.core.recovery.retries import DAY_S, FIRST_PAUSE_S, LONGEST_PAUSE_S, NEVER, STABLE_S, Pauses
@@ -18,7 +18,7 @@ class DisplacingRounds:
     def __init__(self) -> None:
         self._pauses = Pauses(LONGEST_PAUSE_S, DAY_S)
         self._untried: list[str] = []
-        self._paused_at: Optional[float] = None
+        self._paused_at: float | None = None
         self._online_at = (0, NEVER)  # the latest epoch in which the group was online, and since when
 
     def record_online(self, now: float, epoch: int) -> None:
@@ -32,7 +32,7 @@ class DisplacingRounds:
     def is_stable(self, now: float) -> bool:
         return now >= self._online_at[1] + STABLE_S
 
-    def choose_node(self, now: float, able: Sequence[str], displaces: bool) -> Optional[str]:
+    def choose_node(self, now: float, able: Sequence[str], displaces: bool) -> str | None:
         """Return the node of `able` that is tried now, or None."""
         self._untried = [node for node in self._untried if node in able]
         if not self._untried:
@@ -88,11 +88,11 @@ class Rounds:
         self._first_epoch = first_epoch
         self._tried = set()
 
-    def choose_start(self, now: float, entry: GroupEntry, able: Sequence[str]) -> Optional[str]:
+    def choose_start(self, now: float, entry: GroupEntry, able: Sequence[str]) -> str | None:
         """Return the node of `able` on which an offline group starts now, or None."""
         return self._choose_node(now, entry, able, self._pauses.is_due(now, self._note_wait(now, entry)))
 
-    def choose_target(self, now: float, entry: GroupEntry, able: Sequence[str], is_down: bool) -> Optional[str]:
+    def choose_target(self, now: float, entry: GroupEntry, able: Sequence[str], is_down: bool) -> str | None:
         """Return the node of `able` to which an online group moves now, beyond its limits, or None.
 
         Unless the group `is_down`, its server runs and fails a check, so the pauses between rounds keep doubling.
@@ -111,7 +111,7 @@ class Rounds:
             self._waiting_since = entry.epoch, now
         return self._waiting_since[1]
 
-    def _choose_node(self, now: float, entry: GroupEntry, able: Sequence[str], may_repeat: bool) -> Optional[str]:
+    def _choose_node(self, now: float, entry: GroupEntry, able: Sequence[str], may_repeat: bool) -> str | None:
         """Take the first node of `able`, which placement has ranked, that this round has not tried."""
         self._tried.update(failure.node for failure in entry.failures if failure.epoch >= self._first_epoch)
         if able and may_repeat and self._tried.issuperset(able):

@@ -1,6 +1,6 @@
 """Selects the monitors whose check results count for recovery, both of a group and of the host."""
 
-from typing import Sequence
+from collections.abc import Sequence
 
 from sundog.config.model import Monitor
 from sundog.core.ledger import maintenance

@@ -4,8 +4,8 @@ This module also derives a resource's recovery settings and verification periods
 clock.
 """
 
+from collections.abc import Container
 from dataclasses import replace
-from typing import Container, Optional
 
 from sundog.config.model import Group, Resource, Steps, Watch
 from sundog.core.cause.codes import NO_CAUSE, RESOURCE_FAILED, RETRIED, Cause
@@ -24,7 +24,7 @@ _CHECK_ROUNDS = 2  # the number of health checks that may run after an external 
 FailureTimes = dict[tuple[str, str, int], float]  # (group, node, count) -> when this leader learned of the failure
 
 
-def failure_objection(group: str, node: str, entry: GroupEntry) -> Optional[str]:
+def failure_objection(group: str, node: str, entry: GroupEntry) -> str | None:
     """Return the reason why a recorded failure keeps the group off `node`, or None (rule 13)."""
     problem = describe_failure(node, entry)
     if problem is None:
@@ -32,7 +32,7 @@ def failure_objection(group: str, node: str, entry: GroupEntry) -> Optional[str]
     return join("; ", [problem, msg("to clear the failure, run 'sundog group clear {group}'", group=group)])
 
 
-def describe_failure(node: str, entry: GroupEntry, beside: str = "") -> Optional[str]:
+def describe_failure(node: str, entry: GroupEntry, beside: str = "") -> str | None:
     """Return how often and why the group has failed on `node`, or None if it has not.
 
     The reason is left out if it only abridges `beside`, a text that the reader gets too.

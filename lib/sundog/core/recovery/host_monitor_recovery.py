@@ -14,7 +14,7 @@ are seconds on this host's monotonic clock.
 """
 
 from collections import defaultdict
-from typing import Mapping, Optional, Union
+from collections.abc import Mapping
 
 from sundog.config.model import Monitor
 from sundog.core.cause.codes import RESOURCE_FAILED, Cause
@@ -74,8 +74,8 @@ class ResetHost:
     """Have failfast reset this host now."""
 
 
-HostEvent = Union[Tick, HostFailuresRecalled, HostMonitorsConfigured, HostChecked, HostScriptEnded]
-HostEffect = Union[JournalMessage, RunHostScript, ResetHost]
+HostEvent = Tick | HostFailuresRecalled | HostMonitorsConfigured | HostChecked | HostScriptEnded
+HostEffect = JournalMessage | RunHostScript | ResetHost
 
 
 @dataclass(frozen=True)
@@ -108,7 +108,7 @@ class HostRecovery:
         return tuple(sorted(self._reported))
 
     @property
-    def wake_at(self) -> Optional[float]:
+    def wake_at(self) -> float | None:
         """The time at which a Tick is needed, or None."""
         return min(self._paused_until.values()) if self._paused_until else None
 

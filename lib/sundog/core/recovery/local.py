@@ -15,8 +15,10 @@ docs/developer/subsystems.md, Recovery.
 """
 
 from collections import defaultdict
+from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Set as AbstractSet
 from dataclasses import replace
-from typing import AbstractSet, Callable, Iterable, Mapping, NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog.config.model import Group, Resource, Steps
 from sundog.core.cause.codes import NO_CAUSE, RESOURCE_FAILED, Cause
@@ -47,7 +49,7 @@ class ResourceFailure:
     restart_at: float = _NEVER  # the earliest restart; until then the leader may fail the group over
     #: Set when a fault that may explain the failure has ended. The health checks have until then to pass, and restarts
     #: are tried before a failover.
-    grace_until: Optional[float] = None
+    grace_until: float | None = None
     monitor: str = ""  # the monitor that detected the failure; empty for the resource's own health check
     restart_error: str = ""  # the error of the last restart
     has_passed: bool = False  # as in ResourceUnhealthy
@@ -162,7 +164,7 @@ class LocalRecovery:
         self._drop(event.group, event.resource)
         return True
 
-    def record_restart_result(self, now: float, event: Restarted, group: Optional[Group]) -> bool:
+    def record_restart_result(self, now: float, event: Restarted, group: Group | None) -> bool:
         """Record the result of a restart. Return False if this class did not order the restart.
 
         After a successful restart, the resource and its dependents wait for their health checks. After a failed one,
@@ -201,7 +203,7 @@ class LocalRecovery:
     def has_failed(self, group: str, resource: str) -> bool:
         return resource in self._failures.get(group, {})
 
-    def find_failure(self, group: Group, resources: AbstractSet[str], suspended: AbstractSet[str]) -> Optional[Cause]:
+    def find_failure(self, group: Group, resources: AbstractSet[str], suspended: AbstractSet[str]) -> Cause | None:
         """Return an unsuspended failure of one of these resources, if possible of a critical one."""
         causes = [
             failure.to_cause(name)

@@ -17,7 +17,7 @@ The pauses are in memory, and times are seconds on one node's clock. A new leade
 shortest pause.
 """
 
-from typing import Collection
+from collections.abc import Collection
 
 from sundog.config.model import Group, Resource, Steps
 

@@ -5,7 +5,7 @@ would be down for about as long again. So it runs on while each round is clearly
 not stop at all while rounds take longer than the final one may, because it would only start on its source again.
 """
 
-from typing import Sequence
+from collections.abc import Sequence
 
 from sundog.config.model import ReplicaRoute
 from sundog.messages import msg

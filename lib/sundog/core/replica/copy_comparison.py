@@ -5,7 +5,7 @@ The comparison needs a report from every node of the group, because any silent n
 chooses a copy only if that copy provably has every write. In all other cases an operator decides.
 """
 
-from typing import Mapping, Optional, Sequence
+from collections.abc import Mapping, Sequence
 
 from sundog.core.messages.replicas import COMPLETE, FOREIGN, MISSING, UNKNOWN, LocalCopy
 
@@ -20,7 +20,7 @@ def nodes_with_data(copies: Copies) -> list[str]:
     return [node for node, copy in copies.items() if copy.state in (FOREIGN, COMPLETE)]
 
 
-def newest_copy(nodes: Sequence[str], copies: Copies) -> Optional[str]:
+def newest_copy(nodes: Sequence[str], copies: Copies) -> str | None:
     """Return the node whose copy has every write, or None if that cannot be proven (rule 21).
 
     Only a copy that has been in use can have every write, because a standby lacks those since its last round. There

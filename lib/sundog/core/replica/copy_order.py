@@ -7,7 +7,7 @@ at that takeover. That no longer holds if the old source may have been started a
 The time of a round says little, because a source takes none while its standbys are absent.
 """
 
-from typing import Sequence
+from collections.abc import Sequence
 
 from sundog.core.messages.replicas import COMPLETE, LocalCopy
 from sundog.core.replica.copy_comparison import Copies

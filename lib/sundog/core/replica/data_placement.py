@@ -8,8 +8,8 @@ If the source was rolled back or replaced after a requested stop, there are two 
 between them. A request that merely names a node does not, because scripts and Sundog itself name nodes too.
 """
 
+from collections.abc import Container, Iterable, Sequence
 from dataclasses import replace
-from typing import Container, Iterable, Optional, Sequence
 
 from sundog.config.model import Group
 from sundog.config.replica_fields import set_aside_command
@@ -29,7 +29,7 @@ REJECTED_COPY = msg(
 )
 
 
-def record_of(group: Group, entry: GroupEntry) -> Optional[ReplicaRecord]:
+def record_of(group: Group, entry: GroupEntry) -> ReplicaRecord | None:
     """Return the entry's record, if it is about the dataset that the group has in our configuration."""
     record = entry.replica
     return record if record is not None and group.replica and record.dataset == group.replica.dataset else None
@@ -51,7 +51,7 @@ def awaits_source(entry: GroupEntry, node: str) -> bool:
     return record is not None and not record.source and node not in (*record.final, *record.in_step, record.accepted)
 
 
-def has_lost_data(record: ReplicaRecord, copy: Optional[LocalCopy]) -> bool:
+def has_lost_data(record: ReplicaRecord, copy: LocalCopy | None) -> bool:
     """Return whether a node that should have the data reports a copy that a takeover would refuse."""
     if copy is None or copy.was_source:
         return False
@@ -103,7 +103,7 @@ def _describe_return(group: str, node: str) -> str:
     )
 
 
-def find_source(group: Group, entry: GroupEntry, copies: Copies) -> Optional[str]:
+def find_source(group: Group, entry: GroupEntry, copies: Copies) -> str | None:
     """Return the node that provably has every write of a group whose source is unknown, or None (rule 21).
 
     A last owner that is no longer among the group's nodes does not report, and may have the newest copy.
@@ -139,7 +139,7 @@ def awaits_reports(group: Group, entry: GroupEntry, node: str, copies: Copies, d
 
 def data_objection(
     group: Group, entry: GroupEntry, node: str, is_source_able: bool, copies: Copies, down: Container[str] = ()
-) -> Optional[str]:
+) -> str | None:
     """Return why the node's copy does not allow the group to start or move there, or None (rule 18).
 
     A node that is about to get a final round has no objection; `awaits_final` holds the start back. `is_source_able`
@@ -218,7 +218,7 @@ def _reached_by_start(group: Group, entry: GroupEntry, up: Container[str]) -> li
     return [node for node in (*record.outdated, *served_later(group, record)) if node in up]
 
 
-def failover_objection(entry: GroupEntry, node: str) -> Optional[str]:
+def failover_objection(entry: GroupEntry, node: str) -> str | None:
     """Return why the node could not take a running group over if its owner failed now, or None."""
     record = entry.replica
     if record is None or record.keeper_of(node) in (record.source, *record.in_step):
@@ -312,19 +312,19 @@ def awaits_standby_report(entry: GroupEntry, node: str, copies: Copies, newcomer
     )
 
 
-def describe_loss(copy: Optional[LocalCopy]) -> str:
+def describe_loss(copy: LocalCopy | None) -> str:
     """State an upper bound of the writes that a start on this copy loses."""
     if copy is None or copy.state != COMPLETE or not copy.created:
         return msg("any write since its last round may be lost")
     return msg("at most the writes since {time} are lost", time=format_utc(copy.created))
 
 
-def describe_loss_on(node: str, record: ReplicaRecord, copy: Optional[LocalCopy]) -> str:
+def describe_loss_on(node: str, record: ReplicaRecord, copy: LocalCopy | None) -> str:
     """Like `describe_loss`, except that the age of a rejected copy bounds nothing."""
     return REJECTED_COPY if node in record.rejected else describe_loss(copy)
 
 
-def comparable_copies(node: str, record: Optional[ReplicaRecord], copies: Copies) -> Copies:
+def comparable_copies(node: str, record: ReplicaRecord | None, copies: Copies) -> Copies:
     """Return the copies to compare the node's with. A rejected copy is no better for being newer."""
     rejected = () if record is None else record.rejected
     return {name: copy for name, copy in copies.items() if (name in rejected) == (node in rejected)}
@@ -348,7 +348,7 @@ def _describe_lost_source(group: str, record: ReplicaRecord, copy: LocalCopy) ->
     return msg("it has no complete replica of {dataset}", dataset=record.dataset)
 
 
-def _describe_stale(group: str, record: ReplicaRecord, node: str, copy: Optional[LocalCopy]) -> str:
+def _describe_stale(group: str, record: ReplicaRecord, node: str, copy: LocalCopy | None) -> str:
     if copy is not None and copy.state in (MISSING, INCOMPLETE, FOREIGN):
         return msg("it has no complete replica of {dataset}", dataset=record.dataset)
     if node in record.rejected:

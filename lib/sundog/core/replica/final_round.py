@@ -5,7 +5,7 @@ and failfast is disarmed, whatever becomes of the round. The leader waits for th
 follow for as long as the group is offline and a standby lacks the round. Times are seconds on this node's clock.
 """
 
-from typing import Optional, Sequence
+from collections.abc import Sequence
 
 from sundog.core.messages.replicas import FinalOutcome
 
@@ -34,7 +34,7 @@ class FinalRound:
         self._urgent_at = now  # when that is repeated
         self._ended_at: dict[str, float] = {}  # the last attempt for each standby
 
-    def record_outcome(self, now: float, outcome: Optional[FinalOutcome]) -> None:
+    def record_outcome(self, now: float, outcome: FinalOutcome | None) -> None:
         """Take the result of the attempt in progress. An attempt that has timed out goes on, and may still succeed."""
         if self.token and outcome is not None and outcome.token == self.token:
             self.delivered = {**self.delivered, **dict.fromkeys(outcome.nodes, outcome.round)}
@@ -47,7 +47,7 @@ class FinalRound:
         elif now >= self._give_up_at:
             self.end(TIMED_OUT)
 
-    def is_superseded(self, node: str, taken_at: Optional[float]) -> bool:
+    def is_superseded(self, node: str, taken_at: float | None) -> bool:
         """Return whether the standby has a round that no attempt has asked for, as after `sundog replica sync`."""
         return taken_at is not None and taken_at > self._ended_at.get(node, self.began_at)
 

@@ -12,7 +12,7 @@ An owner must not lose its lease because replication is slow. The leader therefo
 has to, and answers a heartbeat that it had to hold back as soon as the drop is chosen.
 """
 
-from typing import Iterable, Mapping, Optional
+from collections.abc import Iterable, Mapping
 
 from sundog.core.ledger.ledger import OFFLINE, GroupEntry, Ledger
 from sundog.core.messages.frames import GroupReport
@@ -40,7 +40,7 @@ def tolerated_lag_s(max_loss_s: float, wait_s: float, timeout_s: float) -> float
     return max((max_loss_s - lease_with_margin_s(wait_s, timeout_s)) * _SLOWEST_CLOCK, 0.0)
 
 
-def current_lag_s(entry: GroupEntry, standby: str, beat: Optional[ReplicaBeat], report: Optional[GroupReport]) -> float:
+def current_lag_s(entry: GroupEntry, standby: str, beat: ReplicaBeat | None, report: GroupReport | None) -> float:
     """Return the lag of a standby that the ledger already lists, from one heartbeat of the group's owner.
 
     The lag is never more than the time for which the group has been active. That counts for a standby that had every
@@ -85,7 +85,7 @@ class BoundedGroups:
     """Finds the active groups that have a standby in step, by owner. Every heartbeat needs them, so they are cached."""
 
     def __init__(self) -> None:
-        self._ledger: Optional[Ledger] = None
+        self._ledger: Ledger | None = None
         self._by_owner: dict[str, dict[str, GroupEntry]] = {}
 
     def of_owner(self, node: str, ledger: Ledger) -> Mapping[str, GroupEntry]:

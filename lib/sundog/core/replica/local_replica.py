@@ -6,8 +6,8 @@ on this node's clock.
 """
 
 import math
+from collections.abc import Sequence
 from dataclasses import replace
-from typing import Optional, Sequence
 
 from sundog.config.model import ReplicaRoute, ReplicaSpec
 from sundog.core.ledger import formats
@@ -54,17 +54,17 @@ class LocalReplica:
         self._entry = GroupEntry()
         self._record = ReplicaRecord(spec.dataset, spec.max_loss_s)
         self._peers: tuple[str, ...] = ()
-        self._status: Optional[ReplicaStatus] = None
+        self._status: ReplicaStatus | None = None
         self._peaks: dict[str, float] = {}  # as StandbyLag.peak_s, by standby
         self._is_active = True
-        self._idle_at: Optional[float] = None  # when the group was last known not to be active here
+        self._idle_at: float | None = None  # when the group was last known not to be active here
         self._term = ""  # names the ledger's generation and the group's epoch
         self._was_online = False  # on this node, in this term
-        self._catch_up_since: Optional[float] = None
+        self._catch_up_since: float | None = None
         self._catch_up_rounds_s: list[float] = []  # how long each round since then took to reach the target
-        self._final: Optional[FinalRound] = None
+        self._final: FinalRound | None = None
 
-    def record_status(self, now: float, status: Optional[ReplicaStatus]) -> None:
+    def record_status(self, now: float, status: ReplicaStatus | None) -> None:
         """Take the service's report. The time that a new round has taken predicts the highest lag until the next."""
         before = self._status.standbys if self._status is not None else {}
         self._status = status if status is not None and status.dataset == self.spec.dataset else None
@@ -112,7 +112,7 @@ class LocalReplica:
     # ---- the service
 
     @property
-    def _current_status(self) -> Optional[ReplicaStatus]:
+    def _current_status(self) -> ReplicaStatus | None:
         """The service's report, if it was made under the present source and epoch. A rewound copy is foreign."""
         status = self._status
         if status is None or (status.source, status.epoch) != (self._record.source, self._entry.epoch):
@@ -317,12 +317,12 @@ class LocalReplica:
         return () if final is None else (final.is_over, final.is_unused, tuple(final.delivered), final.outdated)
 
     @property
-    def copy_state(self) -> Optional[str]:
+    def copy_state(self) -> str | None:
         """The state of the copy as a heartbeat reports it, or None if it reports no copy."""
         status = self._current_status
         return None if status is None else status.copy.state
 
-    def _reported_copy(self) -> Optional[LocalCopy]:
+    def _reported_copy(self) -> LocalCopy | None:
         status = self._current_status
         if status is None:
             return None

@@ -5,14 +5,13 @@ ledger knows of that copy stays true when the pool moves, and only the node's na
 """
 
 from dataclasses import replace
-from typing import Optional
 
 from sundog.config.model import Group
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, GroupEntry, Ledger
 from sundog.core.ledger.replicas import SOURCE_GONE, ReplicaRecord
 
 
-def uses_shared_pool(group: Group, record: Optional[ReplicaRecord], node: str) -> bool:
+def uses_shared_pool(group: Group, record: ReplicaRecord | None, node: str) -> bool:
     """The record still names a node that has been removed from the groups while it had the pool."""
     return bool(group.pool_group) and (node in group.pool_nodes or (record is not None and record.is_shared(node)))
 

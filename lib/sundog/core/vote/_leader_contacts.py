@@ -4,7 +4,8 @@ Without them, the next run must assume that a leader was at work until its own s
 the election then comes a whole promise later, and too late for the leases. Times are seconds on the clock of one boot.
 """
 
-from typing import Mapping, NamedTuple
+from collections.abc import Mapping
+from typing import NamedTuple
 
 from sundog.core.messages.events import Boot
 

@@ -8,7 +8,7 @@ Blocks are on disk before the reply is sent, because the caller stores `blocks` 
 stored.
 """
 
-from typing import Mapping, Optional
+from collections.abc import Mapping
 
 from sundog.config.model import Timing
 from sundog.core.messages.frames import NO_BALLOT, Ballot, Block, Blocks
@@ -25,7 +25,7 @@ class Acceptor:
         self._set_blocks(blocks)
         self.store_id = life
         self._timing = leader_time_limits.promise_timing(blocks.values(), timing)
-        self._leader: Optional[NodeBoot] = None  # the leader acknowledged last, since this voter started
+        self._leader: NodeBoot | None = None  # the leader acknowledged last, since this voter started
         self._has_resigned = False  # that leader has said so
         self.acknowledged_at = now  # time of that acknowledgement; before the first, the voter's start
         # Acknowledged ballots never decrease, so the highest one belongs to the last leader before this start.
@@ -81,7 +81,7 @@ class Acceptor:
         """
         return self._ballot_before_start != NO_BALLOT and ballot[1] == self._ballot_before_start[1]
 
-    def write(self, now: float, writer: NodeBoot, request: int, block: Block) -> Optional[Blocks]:
+    def write(self, now: float, writer: NodeBoot, request: int, block: Block) -> Blocks | None:
         """Accept or refuse a block, and return the reply.
 
         Return None if a later write of the same writer has overtaken it.

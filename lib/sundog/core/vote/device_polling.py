@@ -12,8 +12,6 @@ however long ago, it counts as having advanced at the time of the read. The lead
 promise, and the wait for its leases starts from that time (docs/developer/timing.md, claims 10 and 22).
 """
 
-from typing import Optional
-
 _HEARD_FOR_BEATS = 1.5
 
 PULSE = "pulse"
@@ -21,7 +19,7 @@ WATCH = "watch"
 WAIT = "wait"
 
 
-def should_read(idle: str, now: float, read_at: Optional[float], leader_seen_at: float, beat_s: float) -> bool:
+def should_read(idle: str, now: float, read_at: float | None, leader_seen_at: float, beat_s: float) -> bool:
     """Return whether an idle node should read the device now. `idle` is the device's polling mode (config/model.py)."""
     return idle != WAIT or read_at is None or is_leader_missed(now, leader_seen_at, beat_s)
 

@@ -6,7 +6,7 @@ and backs off after a failed ballot. This module also chooses the nodes that rec
 leader.
 """
 
-from typing import Collection, Sequence
+from collections.abc import Collection, Sequence
 
 from sundog.config.model import Timing
 

@@ -4,8 +4,8 @@ A node casts no vote in a generation after it has left it. If it returns with th
 voters see no more than a node that was cut off and has restarted.
 """
 
+from collections.abc import Container, Iterable
 from dataclasses import replace
-from typing import Container, Iterable
 
 from sundog.config.model import Cluster
 from sundog.core.ledger._features import Feature, supports

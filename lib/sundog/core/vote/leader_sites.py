@@ -11,7 +11,7 @@ With or without sites, a node that has only the quorum disk left makes way in th
 """
 
 from collections import Counter
-from typing import Collection, Iterable
+from collections.abc import Collection, Iterable
 
 from sundog.config.model import Cluster
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, Ledger

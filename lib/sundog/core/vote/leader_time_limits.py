@@ -11,7 +11,7 @@ leader's counter there has stood still for `promise_s`.
 Times and durations are seconds. A time is compared only on the clock that it was read from.
 """
 
-from typing import Iterable
+from collections.abc import Iterable
 
 from sundog.config.model import Timing
 from sundog.core.messages.frames import Ballot, Block

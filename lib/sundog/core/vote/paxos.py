@@ -13,8 +13,8 @@ its voter sets has accepted it under one ballot. From then on the writer is the 
 probe that renews its authority, is one more phase 2.
 """
 
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
-from typing import Iterable, Mapping, Optional
 
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.frames import NO_BALLOT, Ballot, Block
@@ -28,13 +28,13 @@ NUMBERS_PER_INCARNATION = 100_000_000  # request numbers and counter values rese
 _MAX_PENDING_WRITES = 64
 
 
-def newest_block(blocks: Iterable[Block]) -> Optional[Block]:
+def newest_block(blocks: Iterable[Block]) -> Block | None:
     """Return the block whose ledger the next ballot must inherit, given the blocks of a majority of voters (rule 1)."""
     written = [block for block in blocks if block.bal != NO_BALLOT]
     return max(written, key=lambda block: (block.bal, block.version), default=None)
 
 
-def merge_blocks(kept: Optional[Block], block: Block) -> Block:
+def merge_blocks(kept: Block | None, block: Block) -> Block:
     """Return the block that a voter stores when `block` is written over `kept`.
 
     The ledger never becomes older and the ballot never lower. A writer that has lost its own store no longer knows what
@@ -70,7 +70,7 @@ class Promise:
     `led_at` is the latest time at which the voter can have acknowledged another leader.
     """
 
-    newest: Optional[Block]
+    newest: Block | None
     led_at: float
     store_id: str = ""
 
@@ -230,7 +230,7 @@ class PaxosWriter:
             del self._sent[next(iter(self._sent))]
         return self._request
 
-    def find_write(self, request: int) -> Optional[SentWrite]:
+    def find_write(self, request: int) -> SentWrite | None:
         """Return the write with this request number, or None if it does not belong to the current ballot."""
         sent = self._sent.get(request)
         return sent if sent is not None and self.phase != IDLE and sent.mbal == self.ballot else None
@@ -249,13 +249,13 @@ class PaxosWriter:
         """Return the store ID of each voter that has acknowledged a write sent at or after `since`."""
         return {voter: ack.store_id for voter, ack in self.acknowledged.items() if ack.at >= since}
 
-    def acknowledged_at(self) -> Optional[float]:
+    def acknowledged_at(self) -> float | None:
         """Return the send time of the newest write that a majority of every set has acknowledged."""
         return voters.majority_value(
             self.voter_sets, {voter: (ack.store_id, ack.at) for voter, ack in self.acknowledged.items()}
         )
 
-    def chosen_version(self) -> Optional[int]:
+    def chosen_version(self) -> int | None:
         """Return the highest version that a majority of every set has accepted under our ballot."""
         return voters.majority_value(
             self.voter_sets, {voter: (ack.store_id, ack.version) for voter, ack in self.acknowledged.items()}

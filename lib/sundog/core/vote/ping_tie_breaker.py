@@ -13,7 +13,6 @@ Times are seconds on this node's clock.
 """
 
 from dataclasses import replace
-from typing import Optional
 
 from sundog.config.model import Cluster
 from sundog.core.ledger.ledger import Ledger
@@ -65,12 +64,12 @@ def acknowledgement_time(now: float, reached_at: float) -> float:
     return min(now, reached_at)
 
 
-def removes_arbiter(ledger: Optional[Ledger]) -> bool:
+def removes_arbiter(ledger: Ledger | None) -> bool:
     """Return whether the ledger begins a change to a voter set without the tie-breaker."""
     return ledger is not None and bool(ledger.next_voters) and ARBITER not in ledger.next_voters
 
 
-def may_choose(ledger: Optional[Ledger], me: str, committed: int) -> bool:
+def may_choose(ledger: Ledger | None, me: str, committed: int) -> bool:
     """Return whether the tie-breaker may help to choose this ledger (rule 9).
 
     The ledger must be marked as made alone, unless it was chosen before. The mark separates changes that only this node
@@ -99,10 +98,10 @@ class ArbiterTracker:
         self.absent = False
         self.reached_at = NEVER  # start of the newest round of pings that reached the targets
         self._found_by = NEVER  # a live peer is reachable by this time, because the targets are
-        self._started_at: Optional[float] = None
+        self._started_at: float | None = None
         self.configure(cluster)
 
-    def configure(self, cluster: Cluster, ledger: Optional[Ledger] = None) -> None:
+    def configure(self, cluster: Cluster, ledger: Ledger | None = None) -> None:
         """Find the other node of the pair. While the tie-breaker votes, the configuration may name the next voters."""
         self._timing = cluster.timing
         pair = ledger.voters if ledger is not None and ARBITER in ledger.voters else ()
@@ -135,7 +134,7 @@ class ArbiterTracker:
         since = NEVER if self._started_at is None else self._started_at
         return max(since, self._peers.last_heard(self.other), self._found_by) + SILENT_BEATS * self._timing.beat_s
 
-    def try_promise(self, now: float, leads: bool, voteless: bool) -> Optional[float]:
+    def try_promise(self, now: float, leads: bool, voteless: bool) -> float | None:
         """Decide whether the tie-breaker promises a new ballot.
 
         Return the latest time until which the other node may have led, or None if there is no promise. `voteless` means

@@ -6,8 +6,8 @@ a ballot on the device only after it has seen that counter stand still for the l
 module means any quorum device.
 """
 
+from collections.abc import Collection, Container, Iterable, Mapping
 from dataclasses import dataclass, field
-from typing import Collection, Container, Iterable, Mapping, Optional
 
 from sundog.config._disk_link import MAX_NODES_ON_DISK_LINK
 from sundog.config.model import Timing
@@ -25,7 +25,7 @@ class DeviceView:
 
     last_blocks: dict[str, Block] = field(default_factory=dict)  # writer -> its block in the last read
     led_at: dict[str, float] = field(default_factory=dict)  # writer -> when its block last advanced as a leader's
-    read_at: Optional[float] = None
+    read_at: float | None = None
     store_id: str = ""  # from the device's label, at the last read
     extra_lease_s: float = 0.0  # `leader_time_limits.extra_lease_s` of the blocks that were read
     promise_s: float = 0.0  # from `leader_time_limits.promise_timing` of the same blocks
@@ -36,7 +36,7 @@ class DeviceViews:
 
     def __init__(self, names: Iterable[str], me: str, timing: Timing) -> None:
         self.by_name = {name: DeviceView() for name in names}
-        self._pending: dict[str, tuple[float, int, Optional[tuple[Ballot, Ballot, int]]]] = {}  # awaiting a reply
+        self._pending: dict[str, tuple[float, int, tuple[Ballot, Ballot, int] | None]] = {}  # awaiting a reply
         self._me = me
         self.sightings: Mapping[str, Sighting] = {}  # by device; until its first read, from an earlier run
         self.retime(timing)
@@ -163,7 +163,7 @@ class DeviceViews:
         top = self._leader_block(name)
         return float("-inf") if top is None else disk.led_at[top.writer]
 
-    def _leader_block(self, name: str) -> Optional[Block]:
+    def _leader_block(self, name: str) -> Block | None:
         """Return the block of the leader with the highest ballot, which this device acknowledges or did until that
         leader died.
 

@@ -5,8 +5,8 @@ ledger therefore names it as the `vote_site`, until its groups have failed back.
 core/vote/voter_changes.py changes them, so safety does not depend on it.
 """
 
+from collections.abc import Collection
 from dataclasses import replace
-from typing import Collection
 
 from sundog.config.model import Cluster, ZooKeeperHolder
 from sundog.config.site_loss import depends_on_other_site, with_voters

@@ -4,7 +4,7 @@ The tie-breaker is not a process and stores nothing, so this node records the ti
 acknowledgements in its own Paxos writer. core/vote/ping_tie_breaker.py has the conditions under which it may do so.
 """
 
-from typing import Callable, Mapping
+from collections.abc import Callable, Mapping
 
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.member.membership import Membership

@@ -11,8 +11,8 @@ An even set of voters sets the vote of a silent one aside until it answers, and 
 (config/_dispensable_votes.py). That voter keeps its store ID in the ledger, and is left out only of the majorities.
 """
 
+from collections.abc import Container, Mapping
 from dataclasses import field, replace
-from typing import Container, Mapping, Optional
 
 from sundog.config._dispensable_votes import list_dispensable
 from sundog.config.model import Cluster
@@ -70,7 +70,7 @@ class ReconfigurationStep:
 
 
 def next_step(
-    ledger: Ledger, wanted: tuple[str, ...], present: VoterPresence, cluster: Optional[Cluster] = None
+    ledger: Ledger, wanted: tuple[str, ...], present: VoterPresence, cluster: Cluster | None = None
 ) -> ReconfigurationStep:
     """Return the next step towards the voters `wanted`. No vote is set aside without the configuration `cluster`."""
     ledger = with_distrusted(ledger, present.suspects)
@@ -205,14 +205,14 @@ def without_voters(voter_set: VoterSet, nodes: Container[str]) -> VoterSet:
     return {name: store_id for name, store_id in voter_set.items() if name not in nodes}
 
 
-def check_change(old: VoterSet, goal: VoterSet, answering: VoterSet) -> Optional[str]:
+def check_change(old: VoterSet, goal: VoterSet, answering: VoterSet) -> str | None:
     """Return why the voters may not change from `old` to `goal` now, or None if majorities of both sets respond."""
     return _check_majority(old, _TOO_FEW_CURRENT_VOTES, answering) or _check_majority(
         goal, _TOO_FEW_NEW_VOTES, answering
     )
 
 
-def _check_arbiter_change(old: VoterSet, goal: VoterSet, answering: VoterSet) -> Optional[str]:
+def _check_arbiter_change(old: VoterSet, goal: VoterSet, answering: VoterSet) -> str | None:
     """Return why the ping tie-breaker may not be added or removed now, or None.
 
     A node that missed the change would later decide alone from the wrong voter set.
@@ -228,7 +228,7 @@ def _check_arbiter_change(old: VoterSet, goal: VoterSet, answering: VoterSet) ->
     )
 
 
-def _check_majority(voting: VoterSet, template: str, answering: VoterSet) -> Optional[str]:
+def _check_majority(voting: VoterSet, template: str, answering: VoterSet) -> str | None:
     if voters.has_quorum((voting,), answering):
         return None
     silent = [name for name, store_id in voting.items() if answering.get(name) != store_id or store_id == NO_STORE]
@@ -240,7 +240,7 @@ def _check_majority(voting: VoterSet, template: str, answering: VoterSet) -> Opt
     )
 
 
-def check_configuration(ledger: Ledger, wanted: tuple[str, ...], answering: VoterSet) -> Optional[str]:
+def check_configuration(ledger: Ledger, wanted: tuple[str, ...], answering: VoterSet) -> str | None:
     """Return why a configuration with these voters is refused, or None.
 
     It is refused if it would have no quorum even if all of its new voters responded.

@@ -9,8 +9,8 @@ A location is only a hint, because a vote counts by its store ID. It is thus saf
 never be chosen, and to try two locations in turn.
 """
 
+from collections.abc import Container, Iterable
 from dataclasses import replace
-from typing import Container, Iterable, Optional
 
 from sundog.config.model import Cluster, PassiveHolder, PingArbiter
 from sundog.core.ledger.ledger import Ledger
@@ -24,7 +24,7 @@ class VoterLocator:
 
     def __init__(self, cluster: Cluster, ledger: Ledger) -> None:
         self.devices: dict[str, PassiveHolder] = dict(cluster.retired)  # those with a vote come first
-        self.arbiter: Optional[PingArbiter] = None
+        self.arbiter: PingArbiter | None = None
         self.locations = NO_LOCATIONS  # the same, as a ledger stores them
         self.ledgers = [ledger]  # the chosen one, and then the newer ones that voters have shown, oldest first
         self._cluster = cluster
@@ -67,7 +67,7 @@ class VoterLocator:
         return {name: device for name, device in devices.items() if not _is_renamed(device, newest)}
 
     @property
-    def newest_block(self) -> Optional[Block]:
+    def newest_block(self) -> Block | None:
         """The newest block that has other voters than the chosen ledger."""
         return paxos.newest_block(self._found.values())
 

@@ -1,7 +1,7 @@
 """This node's view of the voters and the possible candidates, derived from its configuration and its newest ledger."""
 
+from collections.abc import Iterable, Mapping
 from math import inf
-from typing import Iterable, Mapping
 
 from sundog._cautions import after_drain
 from sundog.config.model import Cluster, DiskHolder

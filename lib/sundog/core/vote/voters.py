@@ -5,13 +5,13 @@ or partition label received when it was created. A voter that has lost its store
 different voter, because it no longer remembers what it promised.
 """
 
-from typing import Any, Container, Iterable, Mapping, Optional, TypeVar
+from collections.abc import Container, Iterable, Mapping
+from typing import Any
 
 from sundog.config.model import Cluster
 from sundog.core.ledger.ledger import Ledger
 
 VoterSet = Mapping[str, str]  # voter -> store ID
-Value = TypeVar("Value")
 
 #: The store ID in the configuration's voter set, which applies until a ledger names store IDs.
 ANY_STORE = "*"
@@ -41,7 +41,7 @@ def configured_set(cluster: Cluster) -> VoterSet:
     return dict.fromkeys(configured_names(cluster), ANY_STORE)
 
 
-def active_sets(ledger: Optional[Ledger], before: VoterSet) -> tuple[VoterSet, ...]:
+def active_sets(ledger: Ledger | None, before: VoterSet) -> tuple[VoterSet, ...]:
     """Return the voter sets in each of which a majority must accept `ledger`. `before` applies while no ledger names a
     set.
 
@@ -62,7 +62,7 @@ def majority(voters: VoterSet) -> int:
     return len(voters) // 2 + 1
 
 
-def majority_value(sets: Iterable[VoterSet], values: Mapping[str, tuple[str, Value]]) -> Optional[Value]:
+def majority_value[Value](sets: Iterable[VoterSet], values: Mapping[str, tuple[str, Value]]) -> Value | None:
     """Return the highest value that a majority of every set has reached, or None if some set has no majority.
 
     `values` maps each voter to the store ID that replied and its value.
@@ -79,7 +79,7 @@ def majority_value(sets: Iterable[VoterSet], values: Mapping[str, tuple[str, Val
             return None
         value = counted[majority(voters) - 1]
         lowest = value if lowest is None else min(lowest, value)
-    result: Optional[Value] = lowest
+    result: Value | None = lowest
     return result
 
 

@@ -13,8 +13,8 @@ Effects are appended to the list that the node supplies. `chosen` and `elected` 
 node.
 """
 
+from collections.abc import Container
 from math import inf
-from typing import Container, Optional
 
 from sundog.config.model import Cluster
 from sundog.core.ledger import forced_quorum_generations
@@ -65,7 +65,7 @@ class Voting:
             stored.highest_ballot
         )  # the latest that this node has heard of
         self.blocks = stored.blocks
-        self._acceptor: Optional[Acceptor] = None
+        self._acceptor: Acceptor | None = None
         self._promised_at = inf  # when an earlier run last acknowledged a leader, if that is known
         self._refused: set[str] = set()
         self._overtaken = False  # a voter that refused us has promised a higher ballot
@@ -81,7 +81,7 @@ class Voting:
         self.leads = self.elected = False
         self.sends_disk_heartbeat = False  # true while we hold a lease, or run groups that need one
         self.note_devices: Container[str] = ()  # frames travel in the notes on these, so this node keeps writing there
-        self.chosen: Optional[Ledger] = None
+        self.chosen: Ledger | None = None
 
     def is_leading(self, now: float) -> bool:
         """Return whether this node is the leader and its authority has not run out."""
@@ -105,13 +105,13 @@ class Voting:
             self._turn.ready_at = now  # a node without a vote also waits from its own start
             self.roll.log_distrust()
 
-    def inherit_contacts(self, contacts: Optional[LeaderContacts]) -> None:
+    def inherit_contacts(self, contacts: LeaderContacts | None) -> None:
         """Continue the waits of the previous run, instead of beginning them again. Call this before the first step."""
         if contacts is not None and contacts.is_from_previous_run(self._boot, self.store_id):
             self._promised_at = contacts.acknowledged_at
             self.disks.sightings = contacts.sightings
 
-    def list_contacts(self) -> Optional[LeaderContacts]:
+    def list_contacts(self) -> LeaderContacts | None:
         """Return the record for the next run, or None before the first step."""
         if self._acceptor is None:
             return None
@@ -154,7 +154,7 @@ class Voting:
         if not self.roll.outranks(candidate):
             self._turn.yield_to_candidate(now)
 
-    def _write_locally(self, now: float, block: Block) -> Optional[Blocks]:
+    def _write_locally(self, now: float, block: Block) -> Blocks | None:
         """Write our own block to our own voter, under the same rules as for any other writer."""
         assert self._acceptor is not None
         answer = self._acceptor.write(now, self.run, 0, block)

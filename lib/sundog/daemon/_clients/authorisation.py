@@ -8,7 +8,8 @@ operation to what it does, and the rules see only that effect. The administrator
 rights of a group's administrator, but only over the parts of the group that are in that zone.
 """
 
-from typing import Any, Callable, Mapping, NamedTuple, Optional
+from collections.abc import Callable, Mapping
+from typing import Any, NamedTuple
 
 from sundog.control.operation_table import BadRequest
 from sundog.control.rights import (
@@ -42,7 +43,7 @@ class ClusterFacts(NamedTuple):
 
     groups: Mapping[str, Any]
     list_authors: Callable[[str], list[str]]
-    find_stopper: Callable[[str, str], Optional[str]]
+    find_stopper: Callable[[str, str], str | None]
     list_failed: Callable[[str], set[str]]
 
 
@@ -132,7 +133,7 @@ def _check_zone_parts(user: str, rights: Rights, name: str, effect: _Effect, fac
         )
 
 
-def _describe_effect(name: str, fields: Mapping[str, Any], read_facts: Callable[[], ClusterFacts]) -> Optional[_Effect]:
+def _describe_effect(name: str, fields: Mapping[str, Any], read_facts: Callable[[], ClusterFacts]) -> _Effect | None:
     """Return the effect of an operation, or None if it starts, stops and suspends nothing."""
     group = fields.get("group", "")
     if name == "request":

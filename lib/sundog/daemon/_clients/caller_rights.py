@@ -6,7 +6,8 @@ A name service can hang, so lookups run in threads.
 import asyncio
 import os
 import pwd
-from typing import Any, Awaitable, Callable, Mapping, NamedTuple, Optional, Sequence, Union
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from typing import Any, NamedTuple
 
 from sundog import platforms
 from sundog.control.operation_table import OPTIONAL_TEXT, TEXT, BadRequest, RequestField, parse_field
@@ -36,11 +37,11 @@ class Caller(NamedTuple):
     by: str = ""
 
 
-def is_root(uid: Optional[int]) -> bool:
+def is_root(uid: int | None) -> bool:
     return uid in (0, os.geteuid())
 
 
-def look_up_account(user_id: Union[int, str]) -> Account:
+def look_up_account(user_id: int | str) -> Account:
     """Return the name and the authorisations of a user, who is given by uid or name. Raises SundogError."""
     try:
         entry = pwd.getpwuid(user_id) if isinstance(user_id, int) else pwd.getpwnam(user_id)
@@ -61,7 +62,7 @@ class CallerDirectory:
     ) -> None:
         self._loop = loop
         self._derive_rights = derive_rights
-        self._cache: dict[Union[int, str], tuple[float, "asyncio.Future[Union[Account, SundogError]]"]] = {}
+        self._cache: dict[int | str, tuple[float, asyncio.Future[Account | SundogError]]] = {}
 
     async def identify(self, uid: int, request: Mapping[str, Any]) -> Caller:
         """Return the caller of a request. Raises SundogError.
@@ -92,7 +93,7 @@ class CallerDirectory:
         """Drop the cached lookups after rights have changed."""
         self._cache.clear()
 
-    async def _look_up(self, user_id: Union[int, str]) -> Caller:
+    async def _look_up(self, user_id: int | str) -> Caller:
         now = self._loop.time()
         self._cache = {
             key: (at, lookup)
@@ -136,7 +137,7 @@ def _read_person(request: Mapping[str, Any]) -> Caller:
     return Caller(f"sso:{person}", Rights.from_level(right, groups))
 
 
-def _load_account(user_id: Union[int, str]) -> Union[Account, SundogError]:
+def _load_account(user_id: int | str) -> Account | SundogError:
     """Look up one account. Return an error instead of raising it, because an unretrieved error of a future ends the
     daemon.
     """

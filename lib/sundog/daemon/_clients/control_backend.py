@@ -1,7 +1,8 @@
 """What a daemon must provide to serve the control socket. The coordinator and the Pacemaker agent both do."""
 
 import asyncio
-from typing import Any, Iterable, Mapping, Optional, Protocol
+from collections.abc import Iterable, Mapping
+from typing import Any, Protocol
 
 from sundog.alertd.status_report import LatestReport
 from sundog.config.model import Cluster
@@ -23,7 +24,7 @@ class PeerRequests(Protocol):
     def up(self) -> list[str]: ...
 
     async def ask_all(
-        self, request: Mapping[str, Any], nodes: Optional[Iterable[str]] = None, within_s: float = ...
+        self, request: Mapping[str, Any], nodes: Iterable[str] | None = None, within_s: float = ...
     ) -> dict[str, Answer]: ...
 
 

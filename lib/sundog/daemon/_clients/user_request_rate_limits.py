@@ -1,7 +1,8 @@
 """Rate limits on users' notes and change requests, each of which adds an entry to the journal."""
 
 import math
-from typing import Callable, NamedTuple
+from collections.abc import Callable
+from typing import NamedTuple
 
 from sundog.control.rights import Rights
 from sundog.errors import SundogError

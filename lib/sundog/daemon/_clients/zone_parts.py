@@ -1,6 +1,7 @@
 """Finds the resources and monitors of a group that the administrator of some of its zones may operate or see."""
 
-from typing import Collection, Mapping, NamedTuple
+from collections.abc import Collection, Mapping
+from typing import NamedTuple
 
 from sundog.config.model import Cluster, Group
 from sundog.incident.journal_order import format_entry_time

@@ -1,7 +1,7 @@
 """Collects the records of the meters of one group's applications, and writes many of them as one history record."""
 
 import math
-from typing import Collection, Optional
+from collections.abc import Collection
 
 from sundog import runtime
 from sundog.daemon._downtime.outage_findings import OwnerContext
@@ -59,7 +59,7 @@ class ApplicationRecords:
             self._write(None)
         self._write(self._names if has_new_names else None)
 
-    def _write(self, names: Optional[list[str]]) -> None:
+    def _write(self, names: list[str] | None) -> None:
         node = self._owner.daemon.name
         text = msg("{node} records the downtime of the applications of group {group}", group=self._group, node=node)
         entry = make_entry(APPLICATION_RECORD, "notice", text, self._group, node)

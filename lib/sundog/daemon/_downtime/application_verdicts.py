@@ -4,9 +4,10 @@ The group's critical resources get a verdict in the same way. Times are on the l
 """
 
 import math
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
-from typing import Iterator, Mapping, NamedTuple, Optional, Sequence
+from typing import NamedTuple
 
 from sundog.config.model import Group
 from sundog.core.cause import codes
@@ -34,8 +35,8 @@ class _Share(NamedTuple):
 class _Application:
     def __init__(self, assessment: ServiceAssessment) -> None:
         self.assessment = assessment
-        self.meter: Optional[ServiceMeter] = None
-        self.share: Optional[_Share] = None  # the evidence for the assessment
+        self.meter: ServiceMeter | None = None
+        self.share: _Share | None = None  # the evidence for the assessment
         self.sampled_at = -math.inf
 
 
@@ -49,7 +50,7 @@ class ApplicationVerdicts:
         self._records = ApplicationRecords(owner, group)
         self._applications: dict[str, _Application] = {}
         self._meters: dict[str, ServiceMeter] = {}
-        self._critical: Optional[ServiceAssessment] = None
+        self._critical: ServiceAssessment | None = None
         self._definition = owner.group_runner.snapshots.latest[group].group
         self._has_run = False
 
@@ -118,7 +119,7 @@ class ApplicationVerdicts:
                 item.share = share
                 item.sampled_at = -math.inf
 
-    def sample(self, now: float, stop_began_at: float, stopped_at: Optional[Mapping[str, float]], limit: float) -> None:
+    def sample(self, now: float, stop_began_at: float, stopped_at: Mapping[str, float] | None, limit: float) -> None:
         """Feed the meters. `stopped_at` dates the stop of single resources, and `limit` that of the whole group.
 
         `stopped_at` is None until the group has run.
@@ -148,7 +149,7 @@ class ApplicationVerdicts:
             self._records.write_due(now, self._meters, is_settled, is_idle)
 
 
-def _select_critical(group: Group, stoppages: Sequence[Stoppage], checks: Sequence[CheckEvidence]) -> Optional[_Share]:
+def _select_critical(group: Group, stoppages: Sequence[Stoppage], checks: Sequence[CheckEvidence]) -> _Share | None:
     """Return the evidence about the critical resources, or None if that is all of the group's."""
     optional = {resource.name for resource in group.resources if not resource.critical}
     if not optional and not group.reporting_monitors:

@@ -10,9 +10,10 @@ downtime that a client observes lies between the proven time and the sum of all 
 """
 
 import math
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import Enum, auto
-from typing import Mapping, NamedTuple, Optional, Sequence
+from typing import NamedTuple
 
 from sundog.core.cause.codes import NO_CAUSE, Cause
 from sundog.core.group.service_verdict import CheckEvidence
@@ -97,7 +98,7 @@ class Sample(NamedTuple):
     lag_s: float  # for how long a failure can go unnoticed
     assessment: ServiceAssessment
     checks: Sequence[CheckEvidence]
-    stopped_at: Optional[float]  # when the present stoppage began, or else now. None until the service has run
+    stopped_at: float | None  # when the present stoppage began, or else now. None until the service has run
     bad_runs: Mapping[str, BadRun] = {}  # the latest of each check
     findings: Sequence[Finding] = ()  # all that hold now, including those that are written
     is_idle: bool = False  # no resource is left
@@ -114,7 +115,7 @@ class Record(NamedTuple):
     code: str  # SERVICE_UP, SERVICE_RECORD or that of the finding
     figures: ServiceRecord
     silent_s: float  # the age of the event that it reports
-    finding: Optional[Finding] = None
+    finding: Finding | None = None
     passed_checks: frozenset[str] = frozenset()  # with SERVICE_UP
 
 
@@ -149,7 +150,7 @@ class Meter(NamedTuple):
         return _RECORDED_STATES.get(self.state, DOWN)
 
 
-def begin(incarnation: int, state: State, now: float, lag_s: float, watched_until: Optional[float] = None) -> Meter:
+def begin(incarnation: int, state: State, now: float, lag_s: float, watched_until: float | None = None) -> Meter:
     """Return a new meter. If it continues the work of another, it answers for the time since that one last watched."""
     since = now if watched_until is None else watched_until
     counted_at = now if watched_until is None else watched_until - lag_s
@@ -161,7 +162,7 @@ def note_method(meter: Meter, resource: str, has_started: bool) -> Meter:
     return meter._replace(started=meter.started | {resource} if has_started else meter.started - {resource})
 
 
-def extend_proof(meter: Meter, now: float, silent_s: float, time_scale: float) -> Optional[Meter]:
+def extend_proof(meter: Meter, now: float, silent_s: float, time_scale: float) -> Meter | None:
     """Continue a proof whose evidence has not changed. Return None if the meter needs a full sample."""
     if meter.state is not State.SERVING or _has_stalled(meter, now, silent_s, time_scale) or _is_gap_due(meter, now):
         return None
@@ -384,7 +385,7 @@ def _write(
     records: list[Record],
     code: str,
     since: float,
-    finding: Optional[Finding] = None,
+    finding: Finding | None = None,
     passed_checks: frozenset[str] = frozenset(),
     reset_in_s: float = 0.0,
 ) -> Meter:

@@ -1,6 +1,7 @@
 """Finds the reasons why a group does not serve, and words the meter's records as history entries."""
 
-from typing import Callable, Iterator, NamedTuple, Optional, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from typing import NamedTuple
 
 from sundog.core.cause import codes, sentences
 from sundog.core.cause.codes import Cause
@@ -25,8 +26,8 @@ class OwnerContext(NamedTuple):
     group_runner: GroupRunner
     health_tracker: HealthTracker
     history_recorder: HistoryRecorder
-    reset_at: Callable[[], Optional[float]]  # the end of the lease
-    inherited_reset_at: Optional[float] = None
+    reset_at: Callable[[], float | None]  # the end of the lease
+    inherited_reset_at: float | None = None
 
 
 class OutageFindings:
@@ -34,7 +35,7 @@ class OutageFindings:
         self._owner = owner
         self._group = group
         self._node = owner.daemon.name
-        self._waits: dict[str, Optional[PlannedWait]] = {}  # by check, for the open outage
+        self._waits: dict[str, PlannedWait | None] = {}  # by check, for the open outage
 
     def list_present(self, assessment: ServiceAssessment, checks: Sequence[CheckEvidence]) -> Iterator[Finding]:
         """Yield each reason that holds now. The meter chooses those that it writes."""

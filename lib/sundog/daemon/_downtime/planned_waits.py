@@ -3,7 +3,7 @@
 The outage is then planned, unless the history shows that the other group's is not.
 """
 
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog.core.cause.codes import Cause
 from sundog.core.group.dependencies import DependencyState, find_awaited
@@ -17,8 +17,8 @@ class PlannedWait(NamedTuple):
 
 
 def find_planned_wait(
-    daemon: Coordinator, group: str, failure: Cause, earlier: Optional[PlannedWait] = None
-) -> Optional[PlannedWait]:
+    daemon: Coordinator, group: str, failure: Cause, earlier: PlannedWait | None = None
+) -> PlannedWait | None:
     """Return the work that explains a failed check now. `earlier` is the last result for that check."""
     groups = daemon.cluster.groups
     awaited = (

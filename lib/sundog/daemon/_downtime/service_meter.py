@@ -1,7 +1,7 @@
 """Samples a group or an application on its owner for the meter (metering.py), and passes on the meter's records."""
 
 import math
-from typing import Callable, Optional, Sequence
+from collections.abc import Callable, Sequence
 
 from sundog.config.model import Group
 from sundog.core.group.service_verdict import CheckEvidence
@@ -36,13 +36,13 @@ class ServiceMeter:
     """
 
     def __init__(
-        self, owner: OwnerContext, group: str, application: str = "", write: Optional[Callable[[Entry], None]] = None
+        self, owner: OwnerContext, group: str, application: str = "", write: Callable[[Entry], None] | None = None
     ) -> None:
         self._owner = owner
         self._group = group
         self._application = application
         self._write_entry = write
-        self._last_sample: Optional[Sample] = None
+        self._last_sample: Sample | None = None
         self._findings = OutageFindings(owner, group)
         self._meter = self._begin()
         self.stop_began_at = -math.inf  # the group's own unit stops first, also after a crash
@@ -90,7 +90,7 @@ class ServiceMeter:
         return extended is not None
 
     def sample(
-        self, now: float, assessment: ServiceAssessment, checks: Sequence[CheckEvidence], stopped_at: Optional[float]
+        self, now: float, assessment: ServiceAssessment, checks: Sequence[CheckEvidence], stopped_at: float | None
     ) -> None:
         """Count the time since the last sample. `stopped_at` dates a stoppage, and is None until the group has run."""
         owner, group = self._owner, self._group

@@ -4,7 +4,7 @@ Its records would for ever rank after those of the generation that continues, wh
 """
 
 import os
-from typing import Optional, Sequence
+from collections.abc import Sequence
 
 from sundog.atomic_files import write_atomically
 from sundog.core.ledger.ledger import Ledger
@@ -34,7 +34,7 @@ def set_aside_abandoned_records(var: str, stored: VoteState) -> None:
 
 
 def _move_records(
-    path: str, generations: set[int], former: Optional[Ledger] = None, rotated: Sequence[bytes] = ()
+    path: str, generations: set[int], former: Ledger | None = None, rotated: Sequence[bytes] = ()
 ) -> list[bytes]:
     """Return the lines that were moved. With `former`, one record of the takeover stays, under that ledger."""
     if not os.path.isfile(path):

@@ -7,7 +7,8 @@ entries of its journal that no other node can know. The nodes merge these record
 """
 
 import os
-from typing import Any, Callable, Collection, Iterable, Iterator, Mapping, Optional
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from typing import Any
 
 from sundog.core.cause import codes, sentences
 from sundog.core.cause.codes import Cause
@@ -102,7 +103,7 @@ class HistoryRecorder:
         self._generation = ledger().generation
         self._orders: dict[str, float] = {}  # node -> `order` of its newest local entry
         self.outages = RecentOutages(self.clock, log)
-        self._changed_at: Optional[float] = None  # when a change of the ledger was last written, by this host's clock
+        self._changed_at: float | None = None  # when a change of the ledger was last written, by this host's clock
         self._resumed: dict[
             str, tuple[ledger_maintenance.MaintenanceRecord, float]
         ] = {}  # maintenance that has ended, with its end time
@@ -427,7 +428,7 @@ def _describe_lost_halves(before: GroupEntry, entry: GroupEntry) -> dict[str, An
     return {"lost_writes": {"max_s": None, "pools": pools}}
 
 
-def _holder(entry: GroupEntry) -> Optional[str]:
+def _holder(entry: GroupEntry) -> str | None:
     return None if entry.state == OFFLINE else entry.owner
 
 
@@ -436,7 +437,7 @@ def _is_owner_lost(entry: GroupEntry, after: Ledger) -> bool:
     return entry.state != OFFLINE and (member is None or not member.joined or member.boot_id != entry.boot_id)
 
 
-def _find_proof(name: str, before: Ledger, after: Ledger) -> Optional[Cause]:
+def _find_proof(name: str, before: Ledger, after: Ledger) -> Cause | None:
     """Return the proof that the node is off or resetting, if this change has taken a group from it for that reason."""
     if after.version != before.version + 1:
         return None  # the node may have been fenced because it was lost, and not the reverse

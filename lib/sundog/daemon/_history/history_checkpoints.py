@@ -5,8 +5,8 @@ import hashlib
 import math
 import os
 import threading
+from collections.abc import Callable, Sequence
 from itertools import groupby
-from typing import Callable, Optional, Sequence
 
 from sundog import runtime
 from sundog.atomic_files import rename, write_atomically
@@ -192,7 +192,7 @@ class RecentCheckpoint:
         carried = [line for line in stored.records if record_mark(parse_bare_record(line) or {}) <= stored.cut]
         return stored._replace(records=carried)
 
-    def _replace_file(self, checkpoint: Optional[Checkpoint]) -> None:
+    def _replace_file(self, checkpoint: Checkpoint | None) -> None:
         """Write the file, or else remove it. Readers are slower without it, but not wrong."""
         path = os.path.join(self._directory, RECENT)
         with contextlib.suppress(OSError):

@@ -9,7 +9,8 @@ import heapq
 import os
 import struct
 import zlib
-from typing import BinaryIO, Callable, Iterable, Iterator, NamedTuple, Optional, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from typing import BinaryIO, NamedTuple
 
 from sundog.atomic_files import write_atomically
 from sundog.incident import _history_gaps, entry_parser, history_merge
@@ -70,7 +71,7 @@ class HistoryIndex:
         self._rows: dict[int, bytes] = {}
         self._unwritten: dict[int, bytes] = {}
         self._lines = 0  # including those that better records have replaced
-        self._inode: Optional[int] = None
+        self._inode: int | None = None
         self._size = 0
         self._is_damaged = False
 

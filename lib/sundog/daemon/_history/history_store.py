@@ -10,8 +10,9 @@ import hashlib
 import json
 import os
 import threading
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from itertools import chain, islice
-from typing import Any, Callable, Iterable, Iterator, Mapping, Optional, Sequence
+from typing import Any
 
 from sundog.atomic_files import rename
 from sundog.daemon._history.history_checkpoints import RecentCheckpoint, SealedCheckpoint
@@ -48,7 +49,7 @@ class HistoryStore:
         self._recent = RecentCheckpoint(directory, self._sealed)
         self._has_moved = False  # the file has been rewritten since the recent checkpoint
 
-    def load(self, new_ledger_at: Optional[tuple[int, int]] = None) -> list[Entry]:
+    def load(self, new_ledger_at: tuple[int, int] | None = None) -> list[Entry]:
         """Index the history, add any further records from this node's own file, and return the recent records.
 
         `new_ledger_at` is the first ledger version that a node without a ledger has received. A history that goes
@@ -145,7 +146,7 @@ class HistoryStore:
         self._local_bookmark = bookmark
         return index
 
-    def _scan(self, new_ledger_at: Optional[tuple[int, int]]) -> None:
+    def _scan(self, new_ledger_at: tuple[int, int] | None) -> None:
         self._index = HistoryIndex(self._path)
         is_other_ledger = False
         for record in self._index.scan():

@@ -1,7 +1,7 @@
 """Logs the outages that have just ended. To keep that fast, incident/outage_record.py gets only their records."""
 
 from collections import defaultdict, deque
-from typing import Callable, Optional
+from collections.abc import Callable
 
 from sundog.incident import entry_fields, history_merge
 from sundog.incident._application_records import APPLICATION_RECORD
@@ -51,7 +51,7 @@ class RecentOutages:
             self._of_groups.setdefault(group, []).append(record)
             self._due[group] = float("-inf")
 
-    def find_last_evidence(self, group: str, owner: str) -> Optional[float]:
+    def find_last_evidence(self, group: str, owner: str) -> float | None:
         """Return when the group's ledger entry last changed or its owner reported, in seconds since 1970."""
         return max((parse_timestamp(event["time"]) for event in self._of_groups.get(group, ())), default=None)
 

@@ -1,6 +1,6 @@
 """Records in the cluster history who has taken over from a lost site (incident/_takeovers.py)."""
 
-from typing import Collection
+from collections.abc import Collection
 
 from sundog.daemon._history.cluster_history import HistoryRecorder
 from sundog.daemon.coordinator_interface import Coordinator

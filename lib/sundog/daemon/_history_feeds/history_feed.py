@@ -1,6 +1,7 @@
 """Passes journal entries, ledger changes and the leader's state on to the cluster history."""
 
-from typing import Any, Callable, Optional
+from collections.abc import Callable
+from typing import Any
 
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import GroupEntry, Ledger
@@ -29,7 +30,7 @@ class HistoryFeed:
         group_timestamps: GroupTimestamps,
         defects: InternalErrors,
         explain_no_leader: Callable[[], str],
-        reset_at: Callable[[], Optional[float]],
+        reset_at: Callable[[], float | None],
         check_quorum: Callable[[float, bool], None],
     ) -> None:
         self.contacts = BootContacts()

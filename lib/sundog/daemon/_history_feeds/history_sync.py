@@ -11,8 +11,9 @@ be reset. A node that has lost its leader therefore waits for one timeout, and t
 
 import asyncio
 import contextlib
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import partial
-from typing import Any, Awaitable, Callable, Mapping, Optional, Sequence
+from typing import Any
 
 from sundog.control.client import Refused
 from sundog.control.operation_table import UNKNOWN_OP
@@ -57,7 +58,7 @@ class HistorySync:
         recorder: HistoryRecorder,
         peers: PeerClient,
         ledger: Callable[[], Ledger],
-        leader: Callable[[], Optional[str]],
+        leader: Callable[[], str | None],
         defects: InternalErrors,
         timeout_s: Callable[[], float],
     ) -> None:
@@ -72,13 +73,13 @@ class HistorySync:
         self._followed_leader = leader()
         self._timeout_s = timeout_s
         self._leader_changed_at = loop.time()
-        self._new_ledger_at: Optional[tuple[int, int]] = None  # the first version, if this node had no ledger
+        self._new_ledger_at: tuple[int, int] | None = None  # the first version, if this node had no ledger
         self._unstored: list[Entry] = []
         self._storing = asyncio.Lock()
-        self._loading: "Optional[asyncio.Future[list[Mapping[str, Any]]]]" = None
+        self._loading: asyncio.Future[list[Mapping[str, Any]]] | None = None
         self._is_loaded = False
         self._changed = asyncio.Event()
-        self._running: "Optional[asyncio.Future[bool]]" = None
+        self._running: asyncio.Future[bool] | None = None
         self._updates = self._forwarded_updates = 0  # counts the updates that other nodes cannot derive from the ledger
         self._recent_buckets: set[str] = set()  # most likely to differ, so they are requested first
         recorder.on_written.append(self._queue_entry)
@@ -190,7 +191,7 @@ class HistorySync:
             return await self._compare_all([node for node in instead if node not in nodes])
         return False not in outcomes
 
-    async def _compare(self, node: str) -> Optional[bool]:
+    async def _compare(self, node: str) -> bool | None:
         """Return whether both histories were merged, or None if the node runs an earlier version."""
         try:
             if await self.fetch(node):

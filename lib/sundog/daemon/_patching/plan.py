@@ -1,7 +1,8 @@
 """Chooses the order of a patch run, and forecasts its switchovers with the leader's own rules. Pure."""
 
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
-from typing import Collection, Mapping, NamedTuple, Optional, Sequence
+from typing import NamedTuple
 
 from sundog.config.model import Cluster
 from sundog.core.cause import codes
@@ -93,7 +94,7 @@ def list_unready(run: PatchRun, found: Findings) -> list[dict[str, str]]:
 
 
 def _move_groups(
-    cluster: Cluster, nodes: NodeConditions, ledger: Ledger, node: str, targets: Mapping[str, Optional[str]]
+    cluster: Cluster, nodes: NodeConditions, ledger: Ledger, node: str, targets: Mapping[str, str | None]
 ) -> Ledger:
     cause = Cause(codes.DRAINED, node)
     stopping = {name: begin_stop(ledger.groups[name], cause, target, True) for name, target in targets.items()}

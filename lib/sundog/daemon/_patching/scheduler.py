@@ -2,9 +2,9 @@
 
 import asyncio
 import math
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
-from typing import Callable
 
 from sundog import polling, runtime
 from sundog.core.cause.truncation import truncate_reason

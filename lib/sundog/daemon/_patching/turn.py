@@ -6,10 +6,11 @@ an interruption, a new turn begins at the recorded step.
 """
 
 import math
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
-from typing import Any, Callable, Iterable, Iterator, Protocol
+from typing import Any, Protocol
 
 from sundog import runtime
 from sundog._interfaces.resource_type import load_type

@@ -1,6 +1,7 @@
 """Derives the readiness findings that follow from the coordinator's state, and need no command of the host."""
 
-from typing import Iterator, Mapping, Protocol, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Protocol
 
 from sundog import platforms
 from sundog._interfaces.resource_type import load_type_or_defaults

@@ -6,9 +6,10 @@ A finding can only hold up planned work. None stops or moves a group, or keeps i
 import asyncio
 import contextlib
 import math
+from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import dataclass
 from functools import partial
-from typing import Callable, Collection, Iterator, Mapping, Optional, Protocol
+from typing import Protocol
 
 from sundog._interfaces.resource_type import load_type_or_defaults
 from sundog.config.model import Group, Resource
@@ -50,7 +51,7 @@ class OwnerContext(Coordinator, Protocol):
     group_runner: GroupRunner
     rollout: ConfigRollout
 
-    def find_verdict(self, group: str) -> Optional[Verdict]: ...
+    def find_verdict(self, group: str) -> Verdict | None: ...
 
     def list_start_errors(self, group: str) -> Mapping[str, StartError]: ...
 
@@ -111,7 +112,7 @@ class OwnerReadiness:
         try:
             if due:
                 await asyncio.wait_for(self._shared.join(due), within_s)
-        except asyncio.TimeoutError:
+        except TimeoutError:
             late = [self._describe_late(within_s)]
         for name in () if late else due:
             records[name].requested_at = now
@@ -136,7 +137,7 @@ class OwnerReadiness:
 
     async def find_restart_refusal(
         self, group: Group, resources: Collection[str], accepts_outage: bool = False, reuses_recent: bool = False
-    ) -> Optional[NotPermitted]:
+    ) -> NotPermitted | None:
         """Check afresh whether these resources of a group that runs here may stop for a requested restart."""
         entry = self._daemon.node.ledger.groups.get(group.name, NEW_ENTRY)
         for name in resources:
@@ -214,7 +215,7 @@ class OwnerReadiness:
             msg("check whether a pool or a file server hangs there"),
         )
 
-    def _find_record(self, name: str) -> Optional[_Record]:
+    def _find_record(self, name: str) -> _Record | None:
         """Return the record of a group that has started here and has not begun to stop."""
         daemon = self._daemon
         snapshot = daemon.group_runner.snapshots.latest.get(name)

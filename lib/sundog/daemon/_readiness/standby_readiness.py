@@ -7,10 +7,11 @@ owner_readiness.py checks the groups that run here.
 
 import asyncio
 import contextlib
+from collections.abc import Collection, Mapping, Sequence
 from concurrent.futures import Executor
 from dataclasses import replace
 from functools import partial
-from typing import Collection, Mapping, Optional, Protocol, Sequence
+from typing import Protocol
 
 from sundog._interfaces.resource_type import load_type_or_defaults
 from sundog._missing_facet import MissingFacet
@@ -110,9 +111,9 @@ class Readiness:
         self._with_unit_faults: set[str] = set()  # only these groups are compared with each poll
         self._without_network: set[str] = set()  # groups to check again when their network returns
         self._service_objections: dict[str, str] = {}
-        self._preflight_timer: Optional[asyncio.TimerHandle] = None
+        self._preflight_timer: asyncio.TimerHandle | None = None
         self._requested_check = SharedCheck(self._check_on_request)
-        self._recent_checks: "dict[str, asyncio.Future[FindingsByGroup]]" = {}
+        self._recent_checks: dict[str, asyncio.Future[FindingsByGroup]] = {}
         self._rechecks = FailureRechecker(
             self.loop,
             self.name,
@@ -316,7 +317,7 @@ class Readiness:
                 self._with_unit_faults = set(self._find_unit_faults(suspects, states))
                 self.report()
 
-    def _find_unit_faults(self, names: Collection[str], states: Optional[UnitStates] = None) -> FindingsByGroup:
+    def _find_unit_faults(self, names: Collection[str], states: UnitStates | None = None) -> FindingsByGroup:
         """Judge the units of standby groups, by default from the last poll. A rollout may be removing some."""
         rollout = self.daemon.rollout
         states = self.daemon.group_runner.polled_states if states is None else states

@@ -8,8 +8,9 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+from collections.abc import Collection, Iterator
 from functools import partial
-from typing import TYPE_CHECKING, Collection, Iterator, Protocol
+from typing import TYPE_CHECKING, Protocol
 
 from sundog.config.model import Resource
 from sundog.core.group.readiness import WARNING, ZONE_EDITED, Finding

@@ -8,7 +8,6 @@ import contextlib
 import os
 from binascii import hexlify
 from dataclasses import replace
-from typing import Optional
 
 from sundog import runtime
 from sundog.atomic_files import rename, write_atomically
@@ -135,7 +134,7 @@ def new_store_id() -> str:
     return hexlify(runtime.current().random_bytes(8)).decode()
 
 
-def _read_text(path: str) -> Optional[str]:
+def _read_text(path: str) -> str | None:
     try:
         with open(path, encoding="ascii", errors="replace") as file:
             return file.read().strip()

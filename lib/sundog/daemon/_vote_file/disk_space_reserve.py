@@ -10,9 +10,9 @@ therefore rewritten in turn, and the newest is released first.
 import asyncio
 import itertools
 import os
+from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
-from typing import Callable
 
 from sundog import runtime
 from sundog.config.install import PRIVATE_MODE

@@ -10,7 +10,6 @@ import hashlib
 import os
 import struct
 from functools import partial
-from typing import Optional
 
 from sundog.atomic_files import rename, sync_directory
 from sundog.config.install import write_failure_hint
@@ -50,13 +49,13 @@ class VoteStore:
         except OSError as error:
             raise StoreFailed(msg("{path}: {error}", path=path, error=strerror(error)), self._remedy) from None
         self._sequence = 0
-        self._count_fd: Optional[int] = None  # descriptor of the count file
+        self._count_fd: int | None = None  # descriptor of the count file
 
     def load(self) -> VoteState:
         """Return the newest intact record, or an empty one if nothing was ever written."""
         raw = [os.pread(self._fd, SLOT_BYTES, index * SLOT_BYTES) for index in (0, 1)]
         records = [record for record in map(_parse_slot, raw) if record is not None]
-        stored: Optional[VoteState]
+        stored: VoteState | None
         if not records:
             if any(slot.strip(b"\0") for slot in raw):
                 raise ConfigProblem(
@@ -155,7 +154,7 @@ def _digest(sequence: int, text: bytes) -> bytes:
     return hashlib.sha256(sequence.to_bytes(8, "big") + text).digest()
 
 
-def _parse_slot(raw: bytes) -> Optional[tuple[int, Optional[VoteState]]]:
+def _parse_slot(raw: bytes) -> tuple[int, VoteState | None] | None:
     """Return the sequence number and the record of a slot, or None if the slot is damaged.
 
     The record is None if another version of Sundog wrote it.

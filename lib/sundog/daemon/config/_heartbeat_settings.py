@@ -9,8 +9,8 @@ therefore keeps all its heartbeat settings, whoever has changed the file.
 """
 
 import os
+from collections.abc import Callable, Mapping
 from contextlib import suppress
-from typing import Callable, Mapping, Optional
 
 from sundog.config import offline_change
 from sundog.config.diff import diff
@@ -33,7 +33,7 @@ def find_replacement(
     types: Mapping[str, type],
     has_active_units: Callable[[], bool],
     layout_digest: str,
-) -> Optional[Cluster]:
+) -> Cluster | None:
     """Return the configuration that the stored ledger names, if it is to replace `loaded`.
 
     `layout_digest` names the configuration from which the units were written in this boot.

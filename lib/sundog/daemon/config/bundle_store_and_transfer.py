@@ -12,9 +12,9 @@ import errno
 import json
 import os
 import zlib
+from collections.abc import Awaitable, Callable, Collection, Mapping
 from dataclasses import field
 from functools import cached_property
-from typing import Awaitable, Callable, Collection, Mapping, Optional, Union
 
 from sundog import platforms, runtime
 from sundog.atomic_files import write_atomically
@@ -116,7 +116,7 @@ class BundleStore:
         except OSError as error:
             raise store_error(error, self.directory) from error
 
-    def get(self, digest: str) -> Optional[Bundle]:
+    def get(self, digest: str) -> Bundle | None:
         """Return the bundle with this digest, or None if it is missing or damaged."""
         try:
             with open(os.path.join(self.directory, digest), "rb") as file:
@@ -156,16 +156,14 @@ class BundleServer:
         current: Bundle,
         tell: LogFunction,
         list_nodes: ListAddresses = tuple,
-        serve_request: Optional[RequestServer] = None,
+        serve_request: RequestServer | None = None,
     ) -> None:
         self.loop = loop
         self.bundle_store = shelf
         self.key = key
         self.current = current
         self.log = tell
-        self._certificate: "Optional[asyncio.Future[Optional[TemporaryCertificate]]]" = (
-            None  # created for the first client
-        )
+        self._certificate: asyncio.Future[TemporaryCertificate | None] | None = None  # created for the first client
         self._servers: dict[tuple[str, int], asyncio.AbstractServer] = {}
         self._addresses: list[tuple[str, int]] = []
         self._bind_retries = TaskSet(loop, msg("listening for configuration requests"))
@@ -215,7 +213,7 @@ class BundleServer:
                 await self._send_bundle(digest, stream.write if stream else _cleartext_writer(writer))
         except asyncio.CancelledError:
             pass  # The daemon is exiting. Some Python versions would report a cancelled client as an error.
-        except (OSError, asyncio.TimeoutError, asyncio.IncompleteReadError, SundogError):
+        except (TimeoutError, OSError, asyncio.IncompleteReadError, SundogError):
             # The client disconnected or has a different key. It will retry, here or on another node.
             pass
         finally:
@@ -229,7 +227,7 @@ class BundleServer:
 
     async def _read_request(
         self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter
-    ) -> tuple[bytes, Optional[node_tls.TlsStream]]:
+    ) -> tuple[bytes, node_tls.TlsStream | None]:
         """Authenticate a client. Return the requested digest and the TLS stream, which is None without TLS.
 
         Raises FetchFailed.
@@ -245,9 +243,7 @@ class BundleServer:
         stream = await node_tls.accept_tls(reader, writer, certificate, self.key, challenge)
         return await self._read_signed_digest(stream, b"client", challenge, certificate.der), stream
 
-    async def _read_signed_digest(
-        self, reader: Union[asyncio.StreamReader, node_tls.TlsStream], *context: bytes
-    ) -> bytes:
+    async def _read_signed_digest(self, reader: asyncio.StreamReader | node_tls.TlsStream, *context: bytes) -> bytes:
         digest = await reader.readexactly(node_tls.SIZE)
         proof = await reader.readexactly(node_tls.SIZE)
         if not node_tls.is_valid_proof(proof, self.key, *context, digest):
@@ -258,12 +254,12 @@ class BundleServer:
         """Return whether this node has a certificate. Without one, it sends no bundle."""
         return await asyncio.shield(self._certificate_future()) is not None
 
-    def _certificate_future(self) -> "asyncio.Future[Optional[TemporaryCertificate]]":
+    def _certificate_future(self) -> "asyncio.Future[TemporaryCertificate | None]":
         if self._certificate is None:
             self._certificate = asyncio.ensure_future(self._create_certificate())
         return self._certificate
 
-    async def _create_certificate(self) -> Optional[TemporaryCertificate]:
+    async def _create_certificate(self) -> TemporaryCertificate | None:
         try:
             created: TemporaryCertificate = await in_thread(self.loop, create_certificate)
             return created
@@ -309,7 +305,7 @@ async def fetch_bundle(addresses: list[tuple[str, int]], key: bytes, digest: str
         try:
             packed = await _fetch_from(address, port, key, bytes.fromhex(digest))
             return unpack_bundle(packed, digest)
-        except (OSError, asyncio.TimeoutError, asyncio.IncompleteReadError) as error:
+        except (TimeoutError, OSError, asyncio.IncompleteReadError) as error:
             reason = msg("{address}: {error}", address=address, error=error if str(error) else msg("no answer"))
         except FetchFailed as error:
             reason = msg("{address}: {error}", address=address, error=error)
@@ -327,9 +323,9 @@ async def _fetch_from(address: str, port: int, key: bytes, digest: bytes) -> byt
 
 async def _request_bundle(
     reader: asyncio.StreamReader, writer: asyncio.StreamWriter, key: bytes, digest: bytes
-) -> tuple[Union[asyncio.StreamReader, node_tls.TlsStream], int]:
+) -> tuple[asyncio.StreamReader | node_tls.TlsStream, int]:
     """Request a bundle. Return the stream to read it from, and its size in bytes."""
-    stream: Union[asyncio.StreamReader, node_tls.TlsStream, None] = reader
+    stream: asyncio.StreamReader | node_tls.TlsStream | None = reader
     challenge = await reader.readexactly(node_tls.SIZE)
     if node_tls.is_tls_offered(key, challenge):
         stream = await node_tls.request_tls(reader, writer, key, challenge, digest)

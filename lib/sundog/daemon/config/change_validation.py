@@ -1,7 +1,6 @@
 """Refuses a valid configuration to which the running cluster cannot change."""
 
 from dataclasses import replace
-from typing import Optional
 
 from sundog.config import share_access, shared_pools, size_limits
 from sundog.config.diff import ConfigDiff
@@ -26,7 +25,7 @@ class OutdatedChange(SundogError):
     """A change is based on a configuration that is no longer active."""
 
 
-def check_base_version(version: Optional[int], new: Cluster, ledger: Ledger) -> None:
+def check_base_version(version: int | None, new: Cluster, ledger: Ledger) -> None:
     """Raise OutdatedChange unless `version` is the active version, or None.
 
     Another change can still come first. The leader detects that by the digest that this node has when it sends the

@@ -3,8 +3,8 @@
 Nodes activate a configuration one by one, so nodes with the old and the new one must be able to exchange heartbeats.
 """
 
+from collections.abc import Callable, Mapping
 from itertools import combinations
-from typing import Callable, Mapping
 
 from sundog.config.diff import ConfigDiff
 from sundog.config.model import Cluster

@@ -9,7 +9,8 @@ import contextlib
 import json
 import os
 import threading
-from typing import Any, Callable, Mapping, NamedTuple, Optional
+from collections.abc import Callable, Mapping
+from typing import Any, NamedTuple
 
 from sundog import runtime
 from sundog.atomic_files import sync_directory, write_atomically
@@ -59,7 +60,7 @@ class VersionSummary(NamedTuple):
         return not self.digest or not digest or self.digest == digest
 
 
-def parse_summary(data: Any) -> Optional[VersionSummary]:
+def parse_summary(data: Any) -> VersionSummary | None:
     """Read a summary from a file or from another node. Return None if it is damaged."""
     if not isinstance(data, Mapping):
         return None
@@ -147,7 +148,7 @@ class ConfigHistory:
                 os.makedirs(self._directory, 0o700, exist_ok=True)
                 self._write_summary(summary)
 
-    def get(self, version: int) -> Optional[VersionRecord]:
+    def get(self, version: int) -> VersionRecord | None:
         """Return the record of a version, or None if it is missing or damaged. Another node may have a good copy."""
         with contextlib.suppress(OSError, ValueError, KeyError, TypeError):
             record = self._load(version)
@@ -214,7 +215,7 @@ class ConfigHistory:
             os.rename(unfinished, archive)
             sync_directory(self._directory)
 
-    def _read_summary(self, version: int) -> Optional[VersionSummary]:
+    def _read_summary(self, version: int) -> VersionSummary | None:
         with contextlib.suppress(OSError, ValueError), open(self._path(version) + _SUMMARY, "rb") as file:
             return parse_summary(restore(json.load(file)))
         return None

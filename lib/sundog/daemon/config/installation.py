@@ -2,7 +2,7 @@
 
 import os
 import threading
-from typing import Callable, Sequence
+from collections.abc import Callable, Sequence
 
 from sundog import _incident_imports
 from sundog.config.diff import ConfigDiff

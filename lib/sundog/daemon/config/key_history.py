@@ -7,7 +7,8 @@ import contextlib
 import hashlib
 import json
 import os
-from typing import NamedTuple, Sequence
+from collections.abc import Sequence
+from typing import NamedTuple
 
 from sundog.atomic_files import write_atomically
 from sundog.errors import ConfigProblem

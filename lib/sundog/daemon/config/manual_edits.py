@@ -7,7 +7,7 @@ therefore stays active, and the edited file is moved aside until an operator app
 
 import contextlib
 import os
-from typing import Callable, Mapping, Optional
+from collections.abc import Callable, Mapping
 
 from sundog.config.diff import diff
 from sundog.config.install import EDITED_SUBDIR, FILE, install, resolve_file
@@ -61,7 +61,7 @@ def has_digest(path: str, digest: str, types: Mapping[str, type]) -> bool:
 
 def _running_config(
     shelf: BundleStore, laid_out: str, types: Mapping[str, type], runs: Callable[[], bool]
-) -> Optional[Cluster]:
+) -> Cluster | None:
     """Return the configuration that the running groups were started with; None if none runs or it is unavailable."""
     bundle = shelf.get(laid_out) if laid_out else None
     if bundle is None or not runs():

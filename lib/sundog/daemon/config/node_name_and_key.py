@@ -7,7 +7,7 @@ cluster, and the host would reset itself when its lease expired. The coordinator
 
 import contextlib
 import os
-from typing import Callable, Optional, TypeVar
+from collections.abc import Callable
 
 from sundog import platforms, runtime
 from sundog.atomic_files import write_atomically
@@ -15,8 +15,6 @@ from sundog.config.model import Cluster
 from sundog.errors import ConfigProblem
 from sundog.messages import msg
 from sundog.net.key_files import ClusterKey, accepted_keys, format_key_file, load_key, require_trusted_owner
-
-Value = TypeVar("Value")
 
 
 def local_node_name(cluster: Cluster) -> str:
@@ -41,7 +39,7 @@ class NodeIdentity:
     was saved earlier in this boot.
     """
 
-    def __init__(self, folder: str, cluster: Cluster, runs: Callable[[], bool], name: Optional[str] = None) -> None:
+    def __init__(self, folder: str, cluster: Cluster, runs: Callable[[], bool], name: str | None = None) -> None:
         self._name_override = name
         name_path = os.path.join(folder, "name")
         key_path = os.path.join(folder, "key")
@@ -117,9 +115,9 @@ class NodeIdentity:
         return ""
 
 
-def _choose_value(
+def _choose_value[Value](
     find: Callable[[], Value],
-    saved: Optional[Value],
+    saved: Value | None,
     runs: Callable[[], bool],
     is_successor: Callable[[Value, Value], bool] = lambda saved, current: saved == current,
 ) -> Value:
@@ -136,14 +134,14 @@ def _choose_value(
     return saved if saved is not None and not is_successor(saved, current) and runs() else current
 
 
-def _read_saved_name(path: str, cluster: Cluster) -> Optional[str]:
+def _read_saved_name(path: str, cluster: Cluster) -> str | None:
     with contextlib.suppress(OSError, UnicodeDecodeError), open(path, encoding="utf-8") as file:
         name = file.read()
         return name if name in cluster.nodes else None
     return None
 
 
-def _read_saved_key(path: str) -> Optional[ClusterKey]:
+def _read_saved_key(path: str) -> ClusterKey | None:
     with contextlib.suppress(ConfigProblem):
         return load_key(path)
     return None

@@ -1,8 +1,8 @@
 """Parses and compares configurations, and keeps the last results: a change is first checked and then applied."""
 
 import asyncio
+from collections.abc import Mapping
 from functools import partial
-from typing import Mapping, Optional
 
 from sundog.config.diff import ConfigDiff, diff
 from sundog.config.load import parse
@@ -18,7 +18,7 @@ class ParseCache:
         self._loop = loop
         self._types = types
         self.last_parsed = active
-        self._last_diff: Optional[tuple[Cluster, Cluster, ConfigDiff]] = None
+        self._last_diff: tuple[Cluster, Cluster, ConfigDiff] | None = None
 
     async def parse_config(self, source: str, files: Mapping[str, str]) -> Cluster:
         """Parse a configuration, as it applies to this node. Raises ConfigProblem.

@@ -1,8 +1,9 @@
 """Stores an operator's configuration on this node, and asks the leader to activate it."""
 
+from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from typing import Any, Awaitable, Callable, Coroutine, Mapping, Optional, Sequence
+from typing import Any
 
 from sundog.config.diff import ConfigDiff, diff
 from sundog.config.load import parse
@@ -76,8 +77,8 @@ class ConfigProposer:
         change: ConfigDiff,
         bundle: Bundle,
         extends: Mapping[str, tuple[str, ...]],
-        shown: Optional[ConfigDiff] = None,
-        release: Optional[Release] = None,
+        shown: ConfigDiff | None = None,
+        release: Release | None = None,
     ) -> Answer:
         """Store a validated configuration, and ask the leader to activate it.
 

@@ -1,7 +1,8 @@
 """Repeats a step of a rollout until it succeeds, and reports an error that lasts."""
 
 import asyncio
-from typing import Any, Callable, Coroutine, TypeVar
+from collections.abc import Callable, Coroutine
+from typing import Any, TypeVar
 
 from sundog import polling
 from sundog.core.ledger.ledger import Ledger

@@ -12,9 +12,9 @@ here, and their instances are retried with a growing delay.
 import asyncio
 import contextlib
 import os
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import Executor
 from functools import partial
-from typing import Callable, Iterable, Mapping, Optional, Sequence
 
 from sundog import platforms
 from sundog._cautions import after_drain
@@ -88,7 +88,7 @@ class ConfigRollout:
         list_added_endpoints: Callable[[], list[tuple[str, int]]],
         on_failures_changed: Callable[[], None],
         on_groups_changed: Callable[[set[str]], None],
-        serve_request: Optional[RequestServer],
+        serve_request: RequestServer | None,
     ) -> None:
         self.loop = loop
         self.pool = pool
@@ -117,7 +117,7 @@ class ConfigRollout:
         self.history = ConfigHistory(
             os.path.join(os.path.dirname(shelf.directory), "configurations"), self._superseded_by
         )
-        self._part_times: dict[tuple[Optional[int], str], PartTimes] = {}  # by the last version and its digest
+        self._part_times: dict[tuple[int | None, str], PartTimes] = {}  # by the last version and its digest
         # A manual edit of links or timing is a repair, so the configuration that it replaces must not come back.
         named = ledger().config_digest
         version = ledger().config_version
@@ -131,13 +131,13 @@ class ConfigRollout:
         self.superseded_digest = ""
         self.awaits_apply = False  # this is the only node, and it is about to apply those files
         self.keeps_own_files = False  # they differ from the active ones in settings that a rollout cannot change
-        self._own_change: Optional[ConfigDiff] = None  # from the active configuration to the files of the start
+        self._own_change: ConfigDiff | None = None  # from the active configuration to the files of the start
         self._tasks = TaskSet(loop, msg("a new configuration"))
-        self._order: Optional[FetchConfig] = None
-        self._task: "Optional[asyncio.Task[None]]" = None
+        self._order: FetchConfig | None = None
+        self._task: asyncio.Task[None] | None = None
         self._activated = asyncio.Event()
         # Sets up the missing instances of the active configuration.
-        self._catch_up_task: "Optional[asyncio.Task[None]]" = None
+        self._catch_up_task: asyncio.Task[None] | None = None
         self.on_failures_changed = on_failures_changed
         self.on_groups_changed = on_groups_changed
         self._pauses = ResourcePauser(execution, lambda: self.ledger().maintenance)
@@ -236,7 +236,7 @@ class ConfigRollout:
         return self._own_change if is_own and self._own_change is not None else change
 
     @property
-    def version(self) -> Optional[int]:
+    def version(self) -> int | None:
         """The version of `cluster`, or None while the ledger names another configuration."""
         ledger = self.ledger()
         return ledger.config_version if ledger.config_digest == self.cluster.digest else None
@@ -274,7 +274,7 @@ class ConfigRollout:
         """Return the groups that stay online while their resources change, for `ApplyConfiguration.live_groups`."""
         return exclusive_resources.live_groups(change, new, self.ledger())
 
-    def check_base_version(self, version: Optional[int], new: Cluster) -> None:
+    def check_base_version(self, version: int | None, new: Cluster) -> None:
         change_validation.check_base_version(version, new, self.ledger())
 
     def validate_change(self, change: ConfigDiff, new: Cluster) -> None:
@@ -306,7 +306,7 @@ class ConfigRollout:
         change: ConfigDiff,
         bundle: Bundle,
         extends: Mapping[str, tuple[str, ...]],
-        release: Optional[Release] = None,
+        release: Release | None = None,
     ) -> Answer:
         shown = self.visible_change(new, change)
         return await self._proposer.propose(self.cluster, new, change, bundle, extends, shown, release)
@@ -321,7 +321,7 @@ class ConfigRollout:
             self._activated.clear()
             try:
                 await asyncio.wait_for(self._activated.wait(), until - self.loop.time())
-            except asyncio.TimeoutError:
+            except TimeoutError:
                 break
         return self.ledger().config_version
 

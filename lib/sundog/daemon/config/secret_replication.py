@@ -6,8 +6,9 @@ replies with the names that it needs, and receives those secrets. A cluster with
 
 import asyncio
 import json
+from collections.abc import Callable, Mapping
 from functools import partial
-from typing import Any, Callable, Mapping, NamedTuple, Optional, TypeVar
+from typing import Any, NamedTuple, TypeVar
 
 from sundog.core.ledger.ledger import Member
 from sundog.daemon.tasks import Alarm, in_thread, next_aligned
@@ -31,7 +32,7 @@ Result = TypeVar("Result")
 class SecretOffer(NamedTuple):
     """A peer's ledger entry at the time of the last offer, and when the next offer is due."""
 
-    member: Optional[Member]
+    member: Member | None
     due_at: float
 
 

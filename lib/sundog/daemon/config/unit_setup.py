@@ -4,7 +4,7 @@ Units that the service manager refuses are retried with a growing delay.
 """
 
 import asyncio
-from typing import Callable, Iterable, Mapping, Optional
+from collections.abc import Callable, Iterable, Mapping
 
 from sundog import platforms
 from sundog.config.model import Cluster
@@ -42,7 +42,7 @@ class UnitSetup:
         self.layout_errors: Mapping[str, str] = {}
         self.pending_groups: tuple[str, ...] = ()  # groups whose instances are missing or out of date
         self.attempts = 0  # completed attempts of `catch_up`
-        self._last_write: "Optional[asyncio.Future[None]]" = None  # the latest job, which may still be running
+        self._last_write: asyncio.Future[None] | None = None  # the latest job, which may still be running
 
     def hold_groups(self, others: Iterable[str] = ()) -> None:
         """Delay the starts of the pending groups and of `others`, and release all other groups."""

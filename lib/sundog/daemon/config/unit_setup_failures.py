@@ -5,7 +5,8 @@ to all other nodes, repeatedly. A report expires, and becomes invalid when the c
 """
 
 import asyncio
-from typing import Any, Callable, Collection, Coroutine, Mapping, NamedTuple, Optional
+from collections.abc import Callable, Collection, Coroutine, Mapping
+from typing import Any, NamedTuple
 
 from sundog import platforms, polling
 from sundog.daemon.config.rollout import LAYOUT_TIMEOUT_S, ConfigRollout
@@ -86,7 +87,7 @@ class LayoutReports:
                     break
         self._sending = False
 
-    async def wait_for_nodes(self, version: int, only: Optional[Collection[str]] = None) -> list[LayoutFailureRow]:
+    async def wait_for_nodes(self, version: int, only: Collection[str] | None = None) -> list[LayoutFailureRow]:
         """Wait until each node that is up has set up this configuration or failed to. Return the failures.
 
         A node that does not answer, or runs an earlier release, is left out. `only` limits which other nodes are asked.

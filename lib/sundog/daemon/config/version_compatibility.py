@@ -3,7 +3,8 @@
 The schema declares the format of each setting, and the parser collects them in `Cluster.setting_formats`.
 """
 
-from typing import Any, Iterator, Optional
+from collections.abc import Iterator
+from typing import Any
 
 from sundog._interfaces.resource_type import load_type
 from sundog._plugin_type import PluginType
@@ -22,7 +23,7 @@ from sundog.resource import RESOURCES
 #: The predecessors of `SINCE` and `KEYS_SINCE`: a function for resources, and a constant for monitors and alerts.
 
 
-def check_readable_by_all_nodes(new: Cluster, ledger: Ledger, active: Optional[Cluster] = None) -> None:
+def check_readable_by_all_nodes(new: Cluster, ledger: Ledger, active: Cluster | None = None) -> None:
     """Raise ConfigProblem if a member may run an earlier version, which would refuse the configuration.
 
     A setting that the `active` configuration has is accepted. `sundog init` may write one, and the format of a new

@@ -1,8 +1,8 @@
 """Finds the serving applications that a configuration change would stop, and that are known not to start again."""
 
+from collections.abc import Mapping
 from contextlib import suppress
 from functools import partial
-from typing import Mapping
 
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.placement import _start_outlook

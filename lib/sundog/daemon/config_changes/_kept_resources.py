@@ -3,7 +3,8 @@
 A resource is written as GROUP.RESOURCE.
 """
 
-from typing import Collection, Mapping, NamedTuple, Sequence
+from collections.abc import Collection, Mapping, Sequence
+from typing import NamedTuple
 
 from sundog._interfaces.resource_type import load_type_or_defaults
 from sundog.config.model import Cluster, Group, Resource

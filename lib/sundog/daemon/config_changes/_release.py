@@ -10,10 +10,11 @@ import asyncio
 import contextlib
 import json
 import os
+from collections.abc import Mapping
 from dataclasses import replace
 from functools import partial
 from itertools import count
-from typing import Mapping, Optional, Protocol
+from typing import Protocol
 
 from sundog import polling
 from sundog.atomic_files import write_atomically
@@ -102,7 +103,7 @@ class Releases:
             and (self._listed or name in daemon.group_runner.active())
         ]
 
-    def _write_list(self, paths: Optional[list[str]]) -> None:
+    def _write_list(self, paths: list[str] | None) -> None:
         """Write the file in place, because it must be emptied even if its file system is full."""
         if paths == self._listed:
             return
@@ -149,7 +150,7 @@ class Releases:
                 with contextlib.suppress(SundogError):
                     await daemon.request(OfflineGroup(name, restarter=pending_restart_marks.LEADER))
 
-    async def _hand_back(self, release: Release) -> Optional[list[str]]:
+    async def _hand_back(self, release: Release) -> list[str] | None:
         """Give the resources to this host, or forget those of other hosts. Return notes for the operator.
 
         Return None on an owner that has not left its resources running, for example because it has rebooted.
@@ -193,7 +194,7 @@ class Releases:
             await polling.wait_until_async(
                 lambda: bool(self._read_result(release)), host_speed.scale(CHECK_TIMEOUT_S), _POLL_S
             )
-            notes: Optional[list[str]] = self._read_result(release).get("notes")
+            notes: list[str] | None = self._read_result(release).get("notes")
             if notes is not None:
                 return notes
         if self._daemon.name in owners.values():

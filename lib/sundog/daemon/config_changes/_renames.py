@@ -4,7 +4,8 @@ The ledger follows pools, zones and addresses by their identity, but knows every
 the cluster, a renamed server is therefore a new one, which nothing keeps from starting.
 """
 
-from typing import Collection, NamedTuple, Optional, Sequence
+from collections.abc import Collection, Sequence
+from typing import NamedTuple
 
 from sundog.config.diff import ConfigDiff
 from sundog.config.model import Cluster, Resource
@@ -72,7 +73,7 @@ def list_unordered(old: Cluster, new: Cluster, renames: Sequence[Rename]) -> lis
     ]
 
 
-def refuse_if_held(ledger: Ledger, renames: Sequence[Rename]) -> Optional[ConfigProblem]:
+def refuse_if_held(ledger: Ledger, renames: Sequence[Rename]) -> ConfigProblem | None:
     """Return an error if a resource would start, because what keeps it off is recorded under its old name."""
     for rename in renames:
         entry = ledger.groups.get(rename.group, NEW_ENTRY)

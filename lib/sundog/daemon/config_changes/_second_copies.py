@@ -4,7 +4,8 @@ The permit is not enough. The owner may start an added resource before this node
 report it, and a working resource should not be stopped for a restart that is then refused.
 """
 
-from typing import Iterator, Protocol
+from collections.abc import Iterator
+from typing import Protocol
 
 from sundog.config.diff import resources_to_stop
 from sundog.config.model import Cluster, Resource

@@ -1,7 +1,7 @@
 """Prepares the zones' files of a submitted configuration, and finds the restarts that `--next-boot` would avoid."""
 
+from collections.abc import Mapping
 from dataclasses import replace
-from typing import Mapping
 
 from sundog.config._next_boot import annotate_files
 from sundog.config.diff import resources_to_stop

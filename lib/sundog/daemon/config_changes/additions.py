@@ -5,7 +5,8 @@ a release may have left it running. A host that gives no answer is therefore not
 node that has never joined is left out, so that a configuration can name it in advance.
 """
 
-from typing import Mapping, NamedTuple, Optional
+from collections.abc import Mapping
+from typing import NamedTuple
 
 from sundog.config.model import Cluster, Resource
 from sundog.core.cause.state_words import describe_check_remedy
@@ -69,7 +70,7 @@ def _is_edited(old: Cluster, group: str, resource: Resource) -> bool:
     return before is not None and before.type == resource.type and not resource.holds
 
 
-def refuse_if_absent(additions: list[Addition], ledger: Ledger) -> Optional[ConfigProblem]:
+def refuse_if_absent(additions: list[Addition], ledger: Ledger) -> ConfigProblem | None:
     """Return the refusal of the change if one of the hosts has left the cluster, and is not known to be off."""
     if not supports(ledger.format, Feature.POWER_ON_RETRIES):
         return None  # the ledger could not keep an operator's confirmation
@@ -81,7 +82,7 @@ def refuse_if_absent(additions: list[Addition], ledger: Ledger) -> Optional[Conf
     return None
 
 
-def refuse_unless_clear(additions: list[Addition], replies: Mapping[str, Answer]) -> Optional[ConfigProblem]:
+def refuse_unless_clear(additions: list[Addition], replies: Mapping[str, Answer]) -> ConfigProblem | None:
     """Return the refusal of the change if a check has no result, or has found a copy that would run twice.
 
     `replies` has, by node, the reply to the operation `adoptable`. A copy on a node of its group is no reason: that

@@ -3,8 +3,9 @@ starts.
 """
 
 import asyncio
+from collections.abc import Collection, Mapping
 from functools import partial
-from typing import Collection, Mapping, Optional, Protocol
+from typing import Protocol
 
 from sundog import polling
 from sundog._cautions import forcing_a_stop
@@ -68,7 +69,7 @@ class ConfigChange:
         plan: ChangePlan,
         stop: bool,
         in_steps: bool = False,
-        undone: "Optional[ConfigChange]" = None,
+        undone: "ConfigChange | None" = None,
         is_rollback: bool = False,
     ) -> None:
         self.daemon = daemon

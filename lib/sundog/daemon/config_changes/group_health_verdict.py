@@ -4,7 +4,8 @@ Only the owner's verdict makes a group healthy. The single results add what no v
 to blame, and how long a check may still take. An earlier release reports only those.
 """
 
-from typing import Any, Iterator, Mapping, NamedTuple
+from collections.abc import Iterator, Mapping
+from typing import Any, NamedTuple
 
 from sundog.config.model import Group
 from sundog.core.cause.codes import CHECK_PENDING, CHECKS_NOT_RUNNING, Cause

@@ -1,9 +1,10 @@
 """Previews a group request or a drain: which groups stop, how long that takes, and which processes would block it."""
 
 import asyncio
+from collections.abc import Collection, Sequence
 from dataclasses import replace
 from graphlib import TopologicalSorter
-from typing import Any, Collection, Optional, Protocol, Sequence
+from typing import Any, Protocol
 
 from sundog.config.model import Cluster, Group
 from sundog.control.replies.groups import GroupExplanation
@@ -165,11 +166,11 @@ async def preview_drain(daemon: PreviewContext, node: str, nodes: NodeConditions
 
 def simulate_drain(
     cluster: Cluster, nodes: NodeConditions, ledger: Ledger, node: str
-) -> tuple[dict[str, Optional[str]], dict[str, str]]:
+) -> tuple[dict[str, str | None], dict[str, str]]:
     """Return the target of each group that leaves the node, and the reason why each other group stays. Pure."""
     nodes = replace(assume_drained(nodes, node), load=LoadIndex(cluster))
     local_groups = [name for name in cluster.groups if owner(ledger, name) == node]
-    targets: dict[str, Optional[str]] = {}
+    targets: dict[str, str | None] = {}
     for _ in range(len(local_groups) + 1):
         ledger = run_forecast(cluster, nodes, ledger)[0]
         targets.update((name, owner(ledger, name)) for name in local_groups if owner(ledger, name) != node)
@@ -189,7 +190,7 @@ def _explain_stay(group: Group, nodes: NodeConditions, ledger: Ledger) -> str:
 
 
 def _describe_move(
-    group: Group, ledger: Ledger, target: Optional[str], times: GroupDurations, blockers: dict[str, list[str]]
+    group: Group, ledger: Ledger, target: str | None, times: GroupDurations, blockers: dict[str, list[str]]
 ) -> PreviewFields:
     source = owner(ledger, group.name)
     stops = source not in (None, target)
@@ -228,7 +229,7 @@ async def blockers_by_group(
         within_s = host_speed.scale(_BLOCKERS_TIMEOUT_S)
         try:
             return await asyncio.wait_for(ask_owner(name), within_s)
-        except asyncio.TimeoutError:
+        except TimeoutError:
             return [describe_unchecked(name, within_s)]
 
     return dict(zip(names, await asyncio.gather(*map(blockers_of, names))))
@@ -250,7 +251,7 @@ async def local_blockers(
 
 
 async def blockers_on_node(
-    daemon: BlockerContext, group: Group, node: Optional[str], only: Sequence[str] = (), stopping: Collection[str] = ()
+    daemon: BlockerContext, group: Group, node: str | None, only: Sequence[str] = (), stopping: Collection[str] = ()
 ) -> list[str]:
     """Return the blocking processes of the group on `node`. An unreachable node counts as a blocker."""
     if node is None or node == daemon.name:

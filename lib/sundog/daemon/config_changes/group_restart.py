@@ -5,8 +5,9 @@ coordinator dies, the leader starts the groups (core/placement/pending_restart_m
 """
 
 import asyncio
+from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
-from typing import Awaitable, Callable, Collection, Iterable, Mapping, Optional, Protocol, Sequence
+from typing import Protocol
 
 from sundog._cautions import forcing_a_stop
 from sundog.config import start_stop_timeouts
@@ -45,7 +46,7 @@ _CONFIRM_TIMEOUTS = 3
 
 #: Returns None if the group has reached the expected state, "" if it is on its way, and otherwise why it cannot get
 #: there.
-StateCheck = Callable[[GroupEntry], Optional[str]]
+StateCheck = Callable[[GroupEntry], str | None]
 
 
 class GroupRestartContext(Coordinator, Protocol):
@@ -254,7 +255,7 @@ class GroupRestart:
         groups: Iterable[str],
         judge: StateCheck,
         all_or_none: bool = False,
-        on_poll: Optional[Callable[[], Awaitable[None]]] = None,
+        on_poll: Callable[[], Awaitable[None]] | None = None,
     ) -> dict[str, str]:
         """Wait until the groups reach the state that `judge` tests. Return, by group, why one did not.
 
@@ -304,13 +305,13 @@ def _is_down_by_failures(entry: GroupEntry) -> bool:
     return bool(entry.failures) and entry.state == OFFLINE and entry.wanted == ONLINE
 
 
-def _check_stopped(entry: GroupEntry) -> Optional[str]:
+def _check_stopped(entry: GroupEntry) -> str | None:
     if entry.state == OFFLINE and entry.wanted != ONLINE:
         return None
     return entry.reason if entry.state == STOP_FAILED or entry.wanted == ONLINE else ""
 
 
-def _check_started(entry: GroupEntry) -> Optional[str]:
+def _check_started(entry: GroupEntry) -> str | None:
     if entry.state == ONLINE and entry.cause.code != codes.WAITS_FOR_FENCE:
         return None
     hopeless = entry.wanted != ONLINE or entry.cause.code in codes.UNPLACED

@@ -1,7 +1,8 @@
 """Forecasts what a new configuration does to each group, and for how long. All functions are pure."""
 
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace
-from typing import Collection, Iterator, Mapping, NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog.config._next_boot import pair_zone_files
 from sundog.config._zone_file_meaning import has_same_meaning
@@ -31,16 +32,16 @@ class ImpactForecast(NamedTuple):
 
     group: str
     action: str
-    node: Optional[str]
-    to: Optional[str]
+    node: str | None
+    to: str | None
     why: str
-    seconds: Optional[float] = None
+    seconds: float | None = None
     stops: tuple[str, ...] = ()
     starts: tuple[str, ...] = ()
     keeps: tuple[str, ...] = ()
 
 
-def owner(ledger: Ledger, group: str) -> Optional[str]:
+def owner(ledger: Ledger, group: str) -> str | None:
     """Return the node that runs the group, or None if the group is offline."""
     entry = ledger.groups.get(group, GroupEntry())
     return None if entry.state == OFFLINE else entry.owner
@@ -80,7 +81,7 @@ def forecast_impacts(
     ledger: Ledger,
     extended: Collection[str],
     times: Mapping[str, GroupDurations],
-    conditions: Optional[NodeConditions] = None,
+    conditions: NodeConditions | None = None,
 ) -> list[ImpactForecast]:
     """Return the impact on each affected group, the most disruptive first. `conditions` are the leader's."""
     known = conditions or NodeConditions()
@@ -175,7 +176,7 @@ def forecast_impacts(
 
 
 def _partial_restart(
-    old: Cluster, new: Cluster, name: str, node: Optional[str], reason: str, durations: GroupDurations, ledger: Ledger
+    old: Cluster, new: Cluster, name: str, node: str | None, reason: str, durations: GroupDurations, ledger: Ledger
 ) -> ImpactForecast:
     """Only whole groups are measured, so the estimate includes the resources that keep running."""
     running = list_wanted_resources(ledger, old.groups[name])

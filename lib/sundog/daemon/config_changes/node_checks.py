@@ -5,9 +5,10 @@ coordinator from starting. Any other problem is a warning.
 """
 
 import asyncio
+from collections.abc import Awaitable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
-from typing import Any, Awaitable, Mapping, Optional, Protocol, Sequence, TypeVar
+from typing import Any, Protocol
 
 from sundog import alert
 from sundog._interfaces.resource_type import load_type
@@ -52,7 +53,6 @@ _OWNER_TIMEOUT_S = 5.0
 _BASE_RESOURCE_PREFIXES = ("pool ", "dataset ", "mountpoint ", "vnic ")
 
 NodeCheckResult = dict[str, Any]
-Result = TypeVar("Result")
 
 
 class NodeCheckContext(SecondCopyContext, Protocol):
@@ -216,14 +216,14 @@ async def run_checks(
     return dict(await limit_check_time(daemon.name, in_thread(daemon.loop, run)))
 
 
-async def limit_check_time(
-    node: str, check: Awaitable[Result], within_s: Optional[float] = None, limit_s: Optional[float] = None
+async def limit_check_time[Result](
+    node: str, check: Awaitable[Result], within_s: float | None = None, limit_s: float | None = None
 ) -> Result:
     """Wait for a check of this node. Raises SundogError."""
     seconds = min(host_speed.scale(limit_s or CHECK_TIMEOUT_S), within_s or float("inf"))
     try:
         return await asyncio.wait_for(check, seconds)
-    except asyncio.TimeoutError:
+    except TimeoutError:
         raise SundogError(
             msg("the checks on {node} did not finish within {seconds:g} s", node=node, seconds=seconds),
             msg("check whether 'zpool import' hangs there"),

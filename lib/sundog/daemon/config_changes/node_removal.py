@@ -5,8 +5,9 @@ The coordinator does this, so that an operator's control-C or a lost connection 
 """
 
 import asyncio
+from collections.abc import Sequence
 from contextlib import suppress
-from typing import Optional, Protocol, Sequence
+from typing import Protocol
 
 from sundog.config import start_stop_timeouts
 from sundog.config.diff import ConfigDiff
@@ -81,7 +82,7 @@ class NodeRemoval:
         self._removed_nodes = change.going
         #: A leader of an earlier version needs an intermediate configuration, which plan.submit proposes.
         self.in_steps = False
-        self._renewal_task: "Optional[asyncio.Future[None]]" = None
+        self._renewal_task: asyncio.Future[None] | None = None
         self._stopped: tuple[str, ...] = ()
         self._requested = False
 

@@ -1,8 +1,9 @@
 """Looks up earlier configurations, and how long groups took to stop and start."""
 
 import os
+from collections.abc import Iterable
 from functools import partial
-from typing import Iterable, Protocol
+from typing import Protocol
 
 from sundog.config.membership_edits import nodes_removed_by_step
 from sundog.daemon.config.history import MAX_VERSIONS, VersionRecord

@@ -10,8 +10,9 @@ Other nodes never get the plan. The leader judges the request by its own ledger 
 each node compares the new configuration with the one that it has, which may be an older one (daemon/config/rollout.py).
 """
 
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
-from typing import Any, Collection, Mapping, Optional, Sequence
+from typing import Any
 
 from sundog.config.diff import ConfigDiff, resources_to_stop
 from sundog.config.model import Cluster
@@ -43,7 +44,7 @@ class ChangePlan:
     old: Cluster
     new: Cluster
     #: The version on which the operator based the change; None if any version will do.
-    base: Optional[int]
+    base: int | None
     diff: ConfigDiff
     #: The groups that this coordinator has stopped for the change that this one rolls back.
     own_groups: frozenset[str]
@@ -61,11 +62,11 @@ class ChangePlan:
     resources_to_stop: Mapping[str, Sequence[str]]
 
     #: Another change is under way.
-    conflict: Optional[SundogError]
+    conflict: SundogError | None
     #: The change is outdated, or this cluster cannot use the new configuration.
-    invalid: Optional[SundogError]
+    invalid: SundogError | None
     #: A group or resource that must stop cannot: it is suspended, or its node is down and not fenced.
-    blocked: Optional[SundogError]
+    blocked: SundogError | None
 
     #: The resources, as GROUP.RESOURCE, that are meant to keep running if the change removes them.
     keep: Sequence[str] = ()
@@ -75,7 +76,7 @@ class ChangePlan:
     is_automatic: bool = False
 
     @property
-    def refusal(self) -> Optional[SundogError]:
+    def refusal(self) -> SundogError | None:
         """The reason why the change would be refused even if groups may stop for it."""
         return self.conflict or self.invalid or self.blocked
 
@@ -94,7 +95,7 @@ class ChangePlan:
     def impacts(
         self,
         times: Mapping[str, GroupDurations],
-        conditions: Optional[NodeConditions] = None,
+        conditions: NodeConditions | None = None,
     ) -> list[impact.ImpactForecast]:
         """Forecast the effect on each group. This is slow in a large cluster, so call it in a thread."""
         found = impact.forecast_impacts(self.old, self.new, self.diff, self.ledger, self.live_groups, times, conditions)
@@ -135,7 +136,7 @@ def make_plan(
     rollout: ConfigRollout,
     old: Cluster,
     new: Cluster,
-    base: Optional[int],
+    base: int | None,
     own_groups: Collection[str] = (),
     keep: Sequence[str] = (),
     is_automatic: bool = False,
@@ -149,7 +150,7 @@ async def submit(
     plan: ChangePlan,
     in_steps: bool = False,
     stops_later: bool = False,
-    release: Optional[Release] = None,
+    release: Release | None = None,
 ) -> dict[str, Any]:
     """Ask the leader to activate the new configuration. Raises SundogError.
 
@@ -178,7 +179,7 @@ def _evaluate(
     rollout: ConfigRollout,
     old: Cluster,
     new: Cluster,
-    base: Optional[int],
+    base: int | None,
     diff: ConfigDiff,
     own_groups: frozenset[str],
     keep: Sequence[str],
@@ -228,7 +229,7 @@ def _evaluate(
     return replace(plan, invalid=invalid or additions.refuse_if_absent(plan.list_additions(), ledger))
 
 
-def _validate_release(plan: ChangePlan, unordered: Sequence[_renames.Rename]) -> Optional[SundogError]:
+def _validate_release(plan: ChangePlan, unordered: Sequence[_renames.Rename]) -> SundogError | None:
     """Return an error if the resources cannot keep running, or the ledger cannot record them."""
     groups = plan.list_releases()
     if not groups:
@@ -265,7 +266,7 @@ def _link_states(rollout: ConfigRollout, old: Cluster, diff: ConfigDiff) -> Link
     return {node: dict(rollout.link_states(node)) for node in old.nodes if node not in diff.going}
 
 
-def _find_conflict(rollout: ConfigRollout, ledger: Ledger, own_groups: Collection[str]) -> Optional[SundogError]:
+def _find_conflict(rollout: ConfigRollout, ledger: Ledger, own_groups: Collection[str]) -> SundogError | None:
     """Return an error if another change has stopped a group.
 
     A change that overtook another would be verified against groups that are down only because of that other change.
@@ -287,7 +288,7 @@ def _find_conflict(rollout: ConfigRollout, ledger: Ledger, own_groups: Collectio
     return None
 
 
-def _validate(rollout: ConfigRollout, new: Cluster, base: Optional[int], diff: ConfigDiff) -> Optional[SundogError]:
+def _validate(rollout: ConfigRollout, new: Cluster, base: int | None, diff: ConfigDiff) -> SundogError | None:
     try:
         rollout.check_base_version(base, new)
         rollout.validate_change(diff, new)
@@ -296,7 +297,7 @@ def _validate(rollout: ConfigRollout, new: Cluster, base: Optional[int], diff: C
     return None
 
 
-def _find_stopped_storage(ledger: Ledger, new: Cluster) -> Optional[SundogError]:
+def _find_stopped_storage(ledger: Ledger, new: Cluster) -> SundogError | None:
     """Return an error if a resource that is stopped on request would keep its group's storage off."""
     for name, group in new.groups.items():
         stopped = ledger.groups.get(name, NEW_ENTRY).stop_records
@@ -310,7 +311,7 @@ def _find_stopped_storage(ledger: Ledger, new: Cluster) -> Optional[SundogError]
 
 def _find_blocker(
     ledger: Ledger, diff: ConfigDiff, groups: Sequence[str], resources: Mapping[str, Sequence[str]]
-) -> Optional[SundogError]:
+) -> SundogError | None:
     try:
         check_fenced(diff.going, ledger)
     except SundogError as error:

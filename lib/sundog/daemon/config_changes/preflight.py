@@ -6,8 +6,9 @@ here is checked for its next start.
 """
 
 import asyncio
+from collections.abc import Collection, Sequence
 from datetime import datetime, timedelta
-from typing import Any, Collection, Optional, Protocol, Sequence
+from typing import Any, Protocol
 
 from sundog import runtime
 from sundog.core.group import readiness
@@ -63,7 +64,7 @@ async def run_local_preflight(
     daemon: PreflightContext,
     names: Sequence[str],
     tests_fencing: bool = True,
-    within_s: Optional[float] = None,
+    within_s: float | None = None,
     reuses_recent: bool = False,
 ) -> list[ResultRow]:
     """Return one result for each of the named groups that may run on this node."""

@@ -4,7 +4,8 @@ Only their owners know their states.
 """
 
 import asyncio
-from typing import Mapping, Protocol
+from collections.abc import Mapping
+from typing import Protocol
 
 from sundog.config import start_stop_timeouts
 from sundog.daemon.config.rollout import ConfigRollout

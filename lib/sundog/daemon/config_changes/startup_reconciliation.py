@@ -15,8 +15,9 @@ The coordinator restarts after such an installation, because only the ledger may
 
 import asyncio
 import os
+from collections.abc import Callable
 from functools import partial
-from typing import Callable, Optional, Protocol
+from typing import Protocol
 
 from sundog.config import offline_change
 from sundog.config.install import EDITED_SUBDIR, install
@@ -48,7 +49,7 @@ class ReconciliationContext(Coordinator, Protocol):
     group_runner: GroupRunner
     peers: PeerClient
     rollout: ConfigRollout
-    terminate: Callable[[Optional[SundogError]], None]
+    terminate: Callable[[SundogError | None], None]
 
 
 class StartupReconciler:

@@ -5,9 +5,10 @@ cannot wait for a slow check, so the owner awaits the result before it stops the
 """
 
 import asyncio
+from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
-from typing import Any, Collection, Mapping, Sequence
+from typing import Any
 
 from sundog.config.model import Group
 from sundog.core.cause import codes
@@ -200,7 +201,7 @@ class TargetChecker:
         )
         try:
             found, _ = await asyncio.wait_for(checks, _TIMEOUT_S if is_failing else None)
-        except asyncio.TimeoutError:
+        except TimeoutError:
             return ""
         daemon.readiness.report()  # so that the leader has the owner's findings when it learns of an abort
         for name in filter(found.__contains__, moving):

@@ -5,8 +5,9 @@ neither restarted nor moved.
 """
 
 import asyncio
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field
-from typing import Any, Collection, Iterable, Mapping, Optional, Protocol
+from typing import Any, Protocol
 
 from sundog.config import start_stop_timeouts
 from sundog.config.model import Cluster, Group
@@ -53,9 +54,9 @@ class VerificationProgress:
     ignored: set[str]  # checks whose result was unknown before the change
     failures: set[tuple[str, int]] = field(default_factory=set)  # failures from before the group's start
     pending: str = msg("it has not started")
-    problem_since: Optional[float] = None  # since when the group is unhealthy, or no node can run it
-    online_at: Optional[float] = None
-    healthy_at: Optional[float] = None
+    problem_since: float | None = None  # since when the group is unhealthy, or no node can run it
+    online_at: float | None = None
+    healthy_at: float | None = None
 
 
 class Verification:

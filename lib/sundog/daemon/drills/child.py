@@ -4,7 +4,7 @@ import asyncio
 import contextlib
 import os
 import sys
-from typing import Callable, Optional, Sequence
+from collections.abc import Callable, Sequence
 
 from sundog import version
 from sundog.daemon.tasks import in_thread
@@ -66,7 +66,7 @@ async def _run(
         await asyncio.sleep(CLEANUP_TIMEOUT_S)
         is_overdue = True
 
-    def start(argv: Sequence[str], stdin: Optional[int], out: int, err: int) -> int:
+    def start(argv: Sequence[str], stdin: int | None, out: int, err: int) -> int:
         return spawn(argv, child_input.fileno(), child_output.fileno(), err)
 
     loop.add_reader(output.fileno(), read_lines)

@@ -7,7 +7,8 @@ import asyncio
 import contextlib
 import math
 import os
-from typing import Callable, Iterator, Mapping, Optional, Protocol
+from collections.abc import Callable, Iterator, Mapping
+from typing import Protocol
 
 from sundog import runtime
 from sundog.config.model import DrillSettings, Group
@@ -55,7 +56,7 @@ class DrillController:
         self._daemon = daemon
         self._has_leftovers = has_leftovers
         self.stored = DrillResultsFile(os.path.join(var, RESULTS_FILE))
-        self.running: Optional[DrillProgress] = None
+        self.running: DrillProgress | None = None
         self.latest: dict[str, DrillProgress] = {}  # by group
         self._program_lock = asyncio.Lock()
         self._cleanup_error = ""

@@ -2,7 +2,8 @@
 
 import asyncio
 import contextlib
-from typing import Any, Mapping, Optional
+from collections.abc import Mapping
+from typing import Any
 
 from sundog import runtime
 from sundog.control.replies.drills import DrillReply, DrillStepInfo
@@ -37,10 +38,10 @@ class DrillProgress:
         self.aborted = asyncio.Event()
         self._abort_reason = ""
         self._steps: list[DrillStepInfo] = []
-        self._current: Optional[DrillStepInfo] = None
-        self._verdict: Optional[tuple[str, str]] = None
+        self._current: DrillStepInfo | None = None
+        self._verdict: tuple[str, str] | None = None
         self._began_at = runtime.current().monotonic()
-        self._ended_at: Optional[float] = None
+        self._ended_at: float | None = None
 
     @property
     def seconds(self) -> float:

@@ -1,7 +1,6 @@
 """Decides whether a scheduled drill is due. Times are seconds since the epoch, and windows are in local time."""
 
 from datetime import datetime, timedelta
-from typing import Optional
 
 from sundog.config.model import DrillSettings
 from sundog.config.sections.placement import DailyWindow, is_window_open
@@ -9,7 +8,7 @@ from sundog.config.sections.placement import DailyWindow, is_window_open
 _DAY_S = 86400
 
 
-def is_drill_due(settings: DrillSettings, last_began: Optional[float], now: float) -> bool:
+def is_drill_due(settings: DrillSettings, last_began: float | None, now: float) -> bool:
     local = datetime.fromtimestamp(now)
     if not settings.every_s:
         return False

@@ -8,8 +8,9 @@ Fencing waits only briefly for the record. A record that is lost leaves the host
 """
 
 import asyncio
+from collections.abc import Callable, Coroutine, Sequence
 from dataclasses import replace
-from typing import Any, Callable, Coroutine, Optional, Sequence
+from typing import Any
 
 from sundog import runtime
 from sundog.config.model import Cluster, FenceLevel
@@ -84,12 +85,12 @@ class PowerOnRetries:
         """Return whether an operator has drained the node, perhaps to repair it."""
         return find_drain(self._findings.ledger().maintenance, node) is not None
 
-    def _read(self, node: str) -> Optional[PowerOff]:
+    def _read(self, node: str) -> PowerOff | None:
         """Return the record of a power-off by Sundog."""
         power_off = self._findings.read(node).power_off
         return power_off if power_off is not None and power_off.device else None
 
-    def _write(self, node: str, power_off: Optional[PowerOff]) -> None:
+    def _write(self, node: str, power_off: PowerOff | None) -> None:
         self._findings.write(node, replace(self._findings.read(node), power_off=power_off))
         self._start_task(self._findings.send())
 
@@ -111,7 +112,7 @@ class PowerOnRetries:
     async def _follow(self, node: str, power_off: PowerOff) -> None:
         """Retry until the record is gone or obsolete."""
         seen_at = self._loop.time()
-        due_at: Optional[float] = None
+        due_at: float | None = None
         has_warned = False
         backoff = 1
 

@@ -7,7 +7,8 @@ import asyncio
 import contextlib
 import os
 import traceback
-from typing import Any, Callable, Mapping
+from collections.abc import Callable, Mapping
+from typing import Any
 
 from sundog._interfaces.fence_type import load_fence_type_or_defaults
 from sundog.config.model import Cluster, FenceLevel
@@ -162,7 +163,7 @@ class DeviceAccess:
                     self.on_sighting(node, level, sighting)
         except FenceFailed:
             raise
-        except asyncio.TimeoutError:
+        except TimeoutError:
             raise NoAnswer(
                 msg("{device} did not respond within {timeout_s:g} s", device=level_label(level), timeout_s=timeout_s),
                 remedy,

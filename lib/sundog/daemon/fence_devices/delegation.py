@@ -3,7 +3,7 @@
 The leader still decides, and judges the result like one of its own. The neighbour only operates the devices.
 """
 
-from typing import Optional, Protocol
+from typing import Protocol
 
 from sundog.core.messages.effects import Fence
 from sundog.core.messages.events import FenceDone
@@ -17,7 +17,7 @@ class DelegationContext(Coordinator, Protocol):
     peers: PeerClient
 
 
-async def fence_through_neighbours(daemon: DelegationContext, order: Fence) -> Optional[FenceDone]:
+async def fence_through_neighbours(daemon: DelegationContext, order: Fence) -> FenceDone | None:
     """Ask the node's neighbours in turn. Return None if it is at this site, or if none of them has replied."""
     cluster = daemon.cluster
     site_nodes = next((nodes for nodes in cluster.sites.values() if order.node in nodes), ())

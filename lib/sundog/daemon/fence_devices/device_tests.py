@@ -6,8 +6,9 @@ A test reads the power state. It runs soon after the start, after a change, and 
 import asyncio
 import contextlib
 import time
+from collections.abc import Callable, Coroutine
 from dataclasses import replace
-from typing import Any, Callable, Coroutine, NamedTuple, Optional
+from typing import Any, NamedTuple
 
 from sundog import runtime
 from sundog._interfaces.fence_type import load_fence_type_or_defaults
@@ -42,7 +43,7 @@ class DeviceTestResult(NamedTuple):
     state: str = ""
     error: str = ""
     at: str = ""  # UTC
-    took_s: Optional[float] = None  # None if the device was not contacted
+    took_s: float | None = None  # None if the device was not contacted
 
 
 class UnknownNode(SundogError):
@@ -254,7 +255,7 @@ class DeviceTester:
         at = _utc_now()
         self._skipped.discard(key)
         began_at = self.loop.time()
-        took_s: Optional[float] = None
+        took_s: float | None = None
         try:
             state, sightings = await self._read_for_test(node, level, by_operator)
             took_s = self._trust.reading_s[key] = self.loop.time() - began_at

@@ -3,8 +3,8 @@
 import asyncio
 import hashlib
 import math
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
-from typing import Callable, Mapping, Sequence
 
 from sundog.config.model import Cluster, FenceLevel
 from sundog.core.member.power_readings import READ_OFF_WHILE_HEARD

@@ -5,7 +5,7 @@ as before format 5, its last health report counts.
 """
 
 import contextlib
-from typing import Callable, Mapping, Optional
+from collections.abc import Callable, Mapping
 
 from sundog._interfaces.fence_type import load_fence_type_or_defaults
 from sundog.config.model import Cluster, FenceLevel
@@ -45,7 +45,7 @@ class GuestChecks:
             with contextlib.suppress(SundogError, OSError, MemoryError):
                 self.own_uuid = await in_thread(loop, lambda: read_system_uuid(run))
 
-    def compare(self, node: str, level: FenceLevel) -> Optional[GuestComparison]:
+    def compare(self, node: str, level: FenceLevel) -> GuestComparison | None:
         """Compare the UUIDs that are known now. Return None if the device is no hypervisor."""
         if not is_hypervisor(level):
             return None

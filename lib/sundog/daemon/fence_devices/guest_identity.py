@@ -1,7 +1,8 @@
 """Decides whether the guest that a fence device controls is the node that the device should fence."""
 
+from collections.abc import Mapping
 from functools import lru_cache
-from typing import Mapping, NamedTuple
+from typing import NamedTuple
 
 from sundog.fence.parts.guest import uuid_spellings
 from sundog.messages import msg

@@ -10,7 +10,7 @@ the account only when a second device fails. Times are seconds on the event loop
 
 import enum
 import hashlib
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog.config.model import FenceLevel
 from sundog.config.sections.fence_agents import normalize_option
@@ -71,7 +71,7 @@ class LoginLimits:
         account = account_of(level) if self.refusals else ""
         return {key: refusal for key, refusal in self.refusals.items() if refusal.account == account}
 
-    def find_pause(self, now: float, key: DeviceKey, purpose: LoginPurpose) -> Optional[RefusedLogin]:
+    def find_pause(self, now: float, key: DeviceKey, purpose: LoginPurpose) -> RefusedLogin | None:
         """Return the refusal that forbids this login now, if there is one."""
         recent = {
             other: refusal

@@ -2,7 +2,8 @@
 
 import asyncio
 import math
-from typing import Any, Callable, Coroutine, Optional
+from collections.abc import Callable, Coroutine
+from typing import Any
 
 from sundog import runtime
 from sundog.config.model import Cluster, FenceLevel
@@ -54,7 +55,7 @@ class PowerReader:
         self._access = access
         self._trust = trust
         self._tester = tester
-        self._recheck_timer: Optional[asyncio.TimerHandle] = None
+        self._recheck_timer: asyncio.TimerHandle | None = None
 
     def close(self) -> None:
         self._trust.believed_until.clear()
@@ -65,7 +66,7 @@ class PowerReader:
         """Read the device once, and switch nothing."""
         name = level_label(order.level)
         key = (order.node, order.level)
-        is_on: Optional[bool] = None
+        is_on: bool | None = None
         try:
             state, resumes = await self._read_unless_refused(order.node, order.level, _read_with_cross_check)
         except FenceFailed as error:

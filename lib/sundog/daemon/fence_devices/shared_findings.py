@@ -4,7 +4,7 @@ A finding counts on this node at once. It stays queued until the ledger shows it
 """
 
 import contextlib
-from typing import Awaitable, Callable, Optional
+from collections.abc import Awaitable, Callable
 
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.fence_records import FenceRecord
@@ -59,7 +59,7 @@ class SharedFindings:
         finally:
             self._is_sending = False
 
-    def _find_unstored(self, node: str) -> Optional[RecordFenceFindings]:
+    def _find_unstored(self, node: str) -> RecordFenceFindings | None:
         """Drop the changes that the ledger shows, and return the oldest of the others."""
         queue, stored = self._queues[node], self.read_stored(node)
         while queue and stored == stored.with_change(queue[0].before, queue[0].after):

@@ -5,8 +5,6 @@ unit that an operator has started therefore stays as it is, waiting for the reso
 is known not to. Starting a resource's unit bypasses the cluster, and that unit is stopped again at once.
 """
 
-from typing import Optional
-
 from sundog.core.messages import events
 from sundog.daemon.groups.state_machine_types import Disable, GroupAction
 from sundog.daemon.groups.unit_states import GroupUnits
@@ -27,7 +25,7 @@ class GroupCommands:
         self._is_armed = True  # a start of the unit is a new command
         self._is_pending = False  # the command has not been passed on to the cluster yet
         self._was_accepted = False
-        self._idle_since: Optional[float] = None
+        self._idle_since: float | None = None
 
     def ignore_present_request(self) -> None:
         """Take no start of the group's unit as a command until the unit has been seen stopped."""

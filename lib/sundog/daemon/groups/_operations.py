@@ -10,8 +10,8 @@ by itself, and the group is active again, so that the others are checked and rec
 
 import math
 from abc import ABC, abstractmethod
+from collections.abc import Collection
 from dataclasses import replace
-from typing import Collection, Optional, Union
 
 from sundog.core.messages import events
 from sundog.core.recovery._applications import can_start_without
@@ -31,7 +31,7 @@ from sundog.system import host_speed
 from sundog.units import RUNNING, Unit, UnitStatus
 
 #: A step gives its result, or else the next actions.
-Progress = Union[StartResult, StopResult, list[GroupAction]]
+Progress = StartResult | StopResult | list[GroupAction]
 #: An operation may be detached when its step has lasted this long.
 DETACH_AFTER_S = 5.0
 #: The failed stop of a resource that is off is repeated after this long.
@@ -51,8 +51,8 @@ class Operation(ABC):
         self._units = units
         self.epoch = epoch
         self.scope = scope
-        self.step: Union[StartStep, StopStep, None] = None
-        self.final_phase: Optional[str] = None  # set when the operation has ended
+        self.step: StartStep | StopStep | None = None
+        self.final_phase: str | None = None  # set when the operation has ended
         self.is_detached = False
         self._stop_failure = ""  # why the stop before the start has failed
         self._first_polled_at = math.inf  # after the request of the present step
@@ -196,7 +196,7 @@ class Start(Operation):
     def __init__(self, units: PartialGroup, epoch: int, scope: tuple[Unit, ...], dispensable: Collection[str]) -> None:
         super().__init__(units, epoch, scope)
         self._dispensable = dispensable
-        self.result: Optional[events.Activated] = None
+        self.result: events.Activated | None = None
 
     @property
     def is_awaited(self) -> bool:

@@ -5,7 +5,7 @@ them if they run, and neither checks nor awaits them. When the request ends they
 count as a part of the group again once they run or have failed.
 """
 
-from typing import Collection, Mapping
+from collections.abc import Collection, Mapping
 
 from sundog.config.model import Group
 from sundog.core.ledger._resource_stops import find_stop_origins, without_resources

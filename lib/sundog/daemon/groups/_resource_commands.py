@@ -17,9 +17,9 @@ import asyncio
 import json
 import os
 from collections import Counter
+from collections.abc import Callable, Container, Mapping
 from concurrent.futures import Executor
 from contextlib import suppress
-from typing import Callable, Container, Mapping, Optional
 
 from sundog import platforms
 from sundog.atomic_files import write_atomically
@@ -52,7 +52,7 @@ class ResourceCommands:
         on_command: Callable[[str], None],
         log: Callable[..., None],
         ordered_stops: Container[Unit],
-        take_disable: Callable[[Unit], Optional[SundogError]],
+        take_disable: Callable[[Unit], SundogError | None],
         watched_path: str,
     ) -> None:
         self._loop = loop
@@ -70,7 +70,7 @@ class ResourceCommands:
         with suppress(OSError, ValueError), open(watched_path, encoding="utf-8") as file:
             self._inherited = json.load(file)
         self._is_saved = False
-        self._starts: "Counter[Unit]" = Counter()
+        self._starts: Counter[Unit] = Counter()
 
     async def catch_up(self, states: UnitStates) -> None:
         """Before the groups are adopted, take the requests to stop that were made while no coordinator ran."""
@@ -172,7 +172,7 @@ class ResourceCommands:
         return {} if is_stop and self._manager.is_coordinator_disabled() else records  # a shutdown disables all units
 
     def _is_expected_to_run(self, unit: Unit) -> bool:
-        track: Optional[GroupStateMachine] = self._tracks().get(unit.group)
+        track: GroupStateMachine | None = self._tracks().get(unit.group)
         if track is None or unit not in track.names or track.states.get(track.group.unit) == UnitStatus(STOPPED):
             return False
         return unit in _list_wanted(track)

@@ -1,6 +1,8 @@
 """The immutable state of each group on this node, as it is published after each step of its state machine."""
 
-from typing import AbstractSet, Callable, Collection, Mapping, NamedTuple, Optional, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Set as AbstractSet
+from typing import NamedTuple
 
 from sundog.config.model import Group
 from sundog.core.messages.events import Activated
@@ -29,9 +31,9 @@ class GroupSnapshot(NamedTuple):
     suspended: AbstractSet[str]
     services_in_transition: AbstractSet[str]  # as in StartHistory
     refreshing_services: AbstractSet[str]
-    activation: Optional[Activated]  # the result of the last start of the whole group
+    activation: Activated | None  # the result of the last start of the whole group
     epoch: int  # of the last operation
-    last_stop_epoch: Optional[int]  # of the last stop that has passed its checks
+    last_stop_epoch: int | None  # of the last stop that has passed its checks
     awaited_phase: str  # in an active group, that of a detached operation for which changes and commands wait
     awaited_services: Sequence[HostServiceProblem]  # these delay the start in progress
     started: AbstractSet[str]  # another start of these would be the service manager's own restart
@@ -89,7 +91,7 @@ class MethodReport(NamedTuple):
 
     resource: str
     method: str
-    ok: Optional[bool] = None
+    ok: bool | None = None
     error: str = ""
     refused: bool = False
 
@@ -98,14 +100,14 @@ class Step(NamedTuple):
     """The group after an order, a poll, an accepted request or a permit. An outcome comes ahead of its effects."""
 
     snapshot: GroupSnapshot
-    report: Optional[MethodReport] = None
+    report: MethodReport | None = None
     stopping_s: float = 0.0  # the age of a request to stop that has just proved to be accepted
 
 
 class SnapshotFeed:
     """The latest snapshot of each group. `take` returns a new one, or None for a group that is not configured."""
 
-    def __init__(self, take: Callable[[str], Optional[GroupSnapshot]]) -> None:
+    def __init__(self, take: Callable[[str], GroupSnapshot | None]) -> None:
         self._take = take
         self.latest: dict[str, GroupSnapshot] = {}
         self.listeners: list[Callable[[Step], None]] = []
@@ -125,7 +127,7 @@ class SnapshotFeed:
             else:
                 self.latest[group] = snapshot
 
-    def publish(self, group: str, report: Optional[MethodReport] = None, stopping_s: float = 0.0) -> None:
+    def publish(self, group: str, report: MethodReport | None = None, stopping_s: float = 0.0) -> None:
         self.refresh(group)
         for listener in self.listeners:
             if group in self.latest:  # a listener may cause another step

@@ -1,6 +1,7 @@
 """The step of an operation that starts units: it clears their failures, requests them, and awaits them. Pure."""
 
-from typing import Collection, NamedTuple, Optional, Union
+from collections.abc import Collection
+from typing import NamedTuple
 
 from sundog.daemon.groups._partial_group import PartialGroup
 from sundog.daemon.groups.leftover_resources import METHOD_FAILED, command_resources
@@ -23,7 +24,7 @@ class StartResult(NamedTuple):
     detail: str = ""
 
 
-StartProgress = Union[StartResult, list[GroupAction]]
+StartProgress = StartResult | list[GroupAction]
 
 
 class StartStep:
@@ -40,12 +41,12 @@ class StartStep:
         self.scope = scope
         self._restarted = restarted
         self._broken = tuple(broken)
-        self.direct_stop: Optional[DirectStop] = None  # the direct stops in progress
+        self.direct_stop: DirectStop | None = None  # the direct stops in progress
         self.has_requested = False
         self.has_waited_long = False  # for a service of the host
         self._is_deferred = True  # `begin` has not been called
         self._is_request_seen = False
-        self._awaiting_since: Optional[float] = None
+        self._awaiting_since: float | None = None
         units.begin_order(scope, {unit: METHOD_FAILED for unit in broken if unit in units.names})
 
     def begin(self) -> list[GroupAction]:

@@ -4,8 +4,9 @@ Only the state machine changes them, with its operations and their steps.
 """
 
 import math
+from collections.abc import Collection, Mapping
 from enum import Enum, auto
-from typing import Collection, Mapping, NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog.units import HostServiceProblem, Unit
 
@@ -135,5 +136,5 @@ class DisableReport:
 class LastStop(NamedTuple):
     """The last stop of the whole group that has begun. A stop that its checks abort has not begun."""
 
-    epoch: Optional[int] = None
+    epoch: int | None = None
     is_graceful: bool = False

@@ -4,7 +4,7 @@ A configuration is activated for all groups at once. A group that has waited too
 old configuration, and stops once more when the others have stopped.
 """
 
-from typing import Iterable
+from collections.abc import Iterable
 
 from sundog.system import host_speed
 

@@ -1,6 +1,7 @@
 """Decides from the states of its units what a group is when the coordinator starts. Pure."""
 
-from typing import Collection, NamedTuple, Optional
+from collections.abc import Collection
+from typing import NamedTuple
 
 from sundog.daemon.groups.external_stops import active_dependents
 from sundog.daemon.groups.restart_tracking import HAS_STOPPED, StartHistory
@@ -12,14 +13,12 @@ from sundog.units import FAILED, RUNNING, STOPPED, WAITING, Unit, UnitStatus
 class Adoption(NamedTuple):
     """`state` is "online", "partial", "stop-failed", or None if nothing is active."""
 
-    state: Optional[str]
+    state: str | None
     is_online: bool = False
     are_resources_stopped: bool = False
 
 
-def adopt_units(
-    units: GroupUnits, starts: StartHistory, assigned: Optional[str], off: Collection[Unit] = ()
-) -> Adoption:
+def adopt_units(units: GroupUnits, starts: StartHistory, assigned: str | None, off: Collection[Unit] = ()) -> Adoption:
     """Record in `starts` which resources have started and which stay stopped, and return the group's state.
 
     `assigned` is the state that the cluster has recorded for the group on this node. It is used if all resources are

@@ -5,7 +5,8 @@ The resources are stopped through their old units. `GroupRunner.reconfigure` sta
 """
 
 import asyncio
-from typing import Callable, Collection, Mapping, NamedTuple, Optional, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
+from typing import NamedTuple
 
 from sundog._interfaces.resource_type import load_type_or_defaults
 from sundog.config.model import Cluster, Group, Resource
@@ -57,9 +58,9 @@ class ResourcePauser:
     def __init__(self, execution: GroupRunner, maintenance: Callable[[], MaintenanceRecords]) -> None:
         self._group_runner = execution
         self._maintenance = maintenance
-        self._failed: Optional[_FailedAttempt] = None
+        self._failed: _FailedAttempt | None = None
 
-    async def stop(self, version: int, resources: Mapping[str, Sequence[str]], new: Optional[Cluster] = None) -> None:
+    async def stop(self, version: int, resources: Mapping[str, Sequence[str]], new: Cluster | None = None) -> None:
         """Wait until each group has stopped these resources or has left this node. Raises StopFailed.
 
         Each attempt interrupts the dependents. A failed stop is therefore repeated only after a pause that doubles from
@@ -85,9 +86,7 @@ class ResourcePauser:
                 raise error
         self._failed = None
 
-    async def _stop_together(
-        self, resources: Mapping[str, Sequence[str]], new: Optional[Cluster]
-    ) -> Optional[StopFailed]:
+    async def _stop_together(self, resources: Mapping[str, Sequence[str]], new: Cluster | None) -> StopFailed | None:
         """Return when all these groups are paused at the same time, or with the first failure."""
         loop = asyncio.get_running_loop()
         for group in resources:
@@ -123,7 +122,7 @@ class ResourcePauser:
             for group, names in resources.items()
         )
 
-    async def _stop(self, group: str, names: Sequence[str], new: Optional[Cluster]) -> str:
+    async def _stop(self, group: str, names: Sequence[str], new: Cluster | None) -> str:
         """Stop these resources of one group. Return the reason if that fails, otherwise ""."""
         track = self._group_runner.tracks[group]
         kept = {resource.name for resource in (track.group if new is None else new.groups[group]).resources}

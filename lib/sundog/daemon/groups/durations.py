@@ -1,6 +1,7 @@
 """Measures how long each resource takes to start or stop, for the group's journal entry."""
 
-from typing import Any, Callable
+from collections.abc import Callable
+from typing import Any
 
 from sundog.units import Unit
 

@@ -5,10 +5,11 @@ The methods report their own outcomes, and polling reveals everything else (daem
 """
 
 import asyncio
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Set as AbstractSet
 from concurrent.futures import Executor
 from contextlib import suppress
 from functools import partial
-from typing import AbstractSet, Callable, Collection, Iterable, Mapping, Optional, Sequence
 
 from sundog import platforms
 from sundog._interfaces.resource_type import load_type_or_defaults
@@ -134,7 +135,7 @@ class GroupRunner:
         self._wording = Wording(platforms.current().manager_name, self._describe_failed)
         self.submit = submit
         self.log = log
-        self.polled_states: Optional[UnitStates] = None
+        self.polled_states: UnitStates | None = None
         self.tracks = {name: GroupStateMachine(group, self._wording) for name, group in cluster.groups.items()}
         self.snapshots = SnapshotFeed(lambda name: self.tracks[name].take_snapshot() if name in self.tracks else None)
         self.snapshots.refresh(*self.tracks)
@@ -180,9 +181,9 @@ class GroupRunner:
         self.stop_checker = StopChecker(loop, host)
         self._stops: dict[str, GroupStop[GroupStateMachine]] = {}  # the latest stop of each group
         # groups whose units are being changed, with any waiting start
-        self._held: dict[str, Optional[Activate]] = {}
+        self._held: dict[str, Activate | None] = {}
         self._making_way: set[Unit] = set()  # units whose waiting stop method has caused a restart
-        self._progress: "Optional[asyncio.Future[None]]" = None
+        self._progress: asyncio.Future[None] | None = None
 
     def _describe_failed(self, subject: str, unit: Unit) -> str:
         return platforms.current().commands.describe_failed(subject, self.manager.name_of(unit))
@@ -213,7 +214,7 @@ class GroupRunner:
         with suppress(SundogError):
             await in_thread(self.loop, lambda: self.manager.disable_at_boot(units))
 
-    def _adopt(self, track: GroupStateMachine, states: UnitStates, assigned: Optional[str]) -> Optional[str]:
+    def _adopt(self, track: GroupStateMachine, states: UnitStates, assigned: str | None) -> str | None:
         managed = {resource.name for resource in self.collaborators.without_released(track.group).resources}
         return track.adopt_without(set(track.names.values()) - managed, states, assigned)
 
@@ -397,7 +398,7 @@ class GroupRunner:
         try:
             query = self._shutdown_query.is_stopped_by_shutdown(definition.unit)
             is_shutdown = await asyncio.wait_for(query, _SHUTDOWN_QUERY_TIMEOUT_S)
-        except (SundogError, asyncio.TimeoutError):  # the stop matters more than its cause
+        except (TimeoutError, SundogError):  # the stop matters more than its cause
             is_shutdown = self.shutting_down.is_set()
         if not is_shutdown:
             return variables
@@ -512,7 +513,7 @@ class GroupRunner:
         """Describe the starts and stops that are running for the group, or return ""."""
         return self.tracks[group].describe_progress(adoptable)
 
-    def find_kill_time(self, group: str, resource: str) -> Optional[float]:
+    def find_kill_time(self, group: str, resource: str) -> float | None:
         """Return when the processes that the resource's stop leaves will be killed, or None if it is not stopping."""
         return self.tracks[group].killed_at(resource)
 

@@ -6,8 +6,8 @@ The first check runs as soon as the group has stopped. More follow while their r
 
 import asyncio
 import contextlib
+from collections.abc import Callable, Mapping, Sequence
 from functools import partial
-from typing import Callable, Mapping, Optional, Sequence
 
 from sundog.config.model import Cluster, Resource
 from sundog.core.group import failure_rechecks, pool_device_records
@@ -67,7 +67,7 @@ class FailureRechecker:
         self.wake()
 
     async def run(self) -> None:
-        seen: Optional[Ledger] = None
+        seen: Ledger | None = None
         due: dict[str, Failure] = {}
         while True:
             if self._ledger() is not seen:

@@ -3,8 +3,9 @@
 import contextlib
 import copy
 import threading
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from functools import cache, partial
-from typing import TYPE_CHECKING, Any, Callable, Collection, Iterator, Mapping, Optional, Sequence
+from typing import TYPE_CHECKING, Any
 
 from sundog import platforms, runtime
 from sundog._interfaces.resource_type import ResourceType, load_type
@@ -54,7 +55,7 @@ ProbeVariables = Callable[[Resource], Mapping[str, str]]
 class HostOperations(GroupHost):
     """The interface through which the coordinator uses its host. Each call blocks and may raise SundogError."""
 
-    def pool_commands(self) -> Optional[Run]:
+    def pool_commands(self) -> Run | None:
         """Return the runner for the commands that check pool devices, or None on a host without ZFS."""
         return None
 
@@ -99,7 +100,7 @@ class HostOperations(GroupHost):
         """Undo a start of an earlier boot."""
         raise NotImplementedError
 
-    def check_activity(self, questions: Sequence[activity_checks.ActivityQuery]) -> dict[int, Optional[Activity]]:
+    def check_activity(self, questions: Sequence[activity_checks.ActivityQuery]) -> dict[int, Activity | None]:
         """Return the activity of these resources on this host, by position. A check that fails has no entry."""
         return dict.fromkeys(range(len(questions)))
 
@@ -113,7 +114,7 @@ class HostOperations(GroupHost):
         """Return the zone's newest change with zonecfg here, after dropping the one with the text `discarded`."""
         raise SundogError(msg("only Solaris and illumos have zones"))
 
-    def run_probe(self, one: Resource) -> Optional[bool]:
+    def run_probe(self, one: Resource) -> bool | None:
         """Return whether the operator's probe command reports the resource as running, or None if the result is
         unknown.
         """
@@ -168,7 +169,7 @@ class LocalHostOperations(LocalStopForces, HostOperations):
         self._command_variables = of_command
         self._probe_variables = of_probe
 
-    def pool_commands(self) -> Optional[Run]:
+    def pool_commands(self) -> Run | None:
         return self._run_cancellable
 
     def has_drill_leftovers(self) -> bool:
@@ -284,7 +285,7 @@ class LocalHostOperations(LocalStopForces, HostOperations):
             for name, cause in causes.items():
                 found[name].insert(0, cause)
 
-    def check_activity(self, questions: Sequence[activity_checks.ActivityQuery]) -> dict[int, Optional[Activity]]:
+    def check_activity(self, questions: Sequence[activity_checks.ActivityQuery]) -> dict[int, Activity | None]:
         return activity_checks.check_resources(
             Host(cache_commands(self._shared_checks, self._cancelled.is_set)), questions
         )
@@ -312,7 +313,7 @@ class LocalHostOperations(LocalStopForces, HostOperations):
         with self._edit_lock, raising_sundog_errors(zone):
             return load_type("zone").read_edit(self._check_host, zone.params, discarded)
 
-    def run_probe(self, one: Resource) -> Optional[bool]:
+    def run_probe(self, one: Resource) -> bool | None:
         return activity_checks.run_probe(self._check_host.run, one, self._probe_variables(one))
 
     def get_update_host(self) -> Host:
@@ -335,7 +336,7 @@ class LocalHostOperations(LocalStopForces, HostOperations):
         if self._check_lock.acquire(timeout=_CANCEL_TIMEOUT_S):
             self._check_lock.release()
 
-    def _run_cancellable(self, argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> CommandResult:
+    def _run_cancellable(self, argv: Sequence[str], *, timeout_s: float, input: str | None = None) -> CommandResult:
         if self._cancelled.is_set():
             raise CommandNotRun(msg("{program} was not run: the coordinator is shutting down", program=argv[0]))
         return run(argv, timeout_s=timeout_s, input=input, over=self._cancelled.is_set)

@@ -7,8 +7,8 @@ leader moves the group as soon as another node is ready (core/lead/stalled_start
 """
 
 import asyncio
+from collections.abc import Callable, Mapping
 from concurrent.futures import Executor
-from typing import Callable, Mapping
 
 from sundog.core.cause import codes
 from sundog.core.ledger._node_readiness import (

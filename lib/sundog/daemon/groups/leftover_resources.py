@@ -1,6 +1,6 @@
 """Resources that may still be active although their units are stopped, and that therefore need a direct stop. Pure."""
 
-from typing import Mapping
+from collections.abc import Mapping
 
 from sundog._interfaces.resource_type import load_type_or_defaults
 from sundog.config.model import Group, Resource

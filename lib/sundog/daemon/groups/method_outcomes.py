@@ -1,6 +1,6 @@
 """The outcomes that one group's methods have reported on this host, and their possible leftovers. Pure."""
 
-from typing import Iterable, Mapping
+from collections.abc import Iterable, Mapping
 
 from sundog._interfaces.resource_type import load_type_or_defaults
 from sundog.daemon.groups.leftover_resources import DESCRIPTIONS, METHOD_FAILED, START_FAILED

@@ -4,9 +4,9 @@ It is part of the coordinator, so it works without the monitor, with `watch: off
 """
 
 import asyncio
+from collections.abc import Callable, Collection, Iterator
 from dataclasses import replace
 from functools import partial
-from typing import Callable, Collection, Iterator, Optional
 
 from sundog import polling, runtime
 from sundog.core.group import pool_device_records
@@ -47,14 +47,14 @@ class WatchedPool:
         self.surveyor = PoolSurveyor(run, recorded.current)
         self.stale_since = recorded.stale_since
         self.gave_up_in = recorded.gave_up_in
-        self.count: Optional[int] = recorded.count  # of the current devices; None if the start has changed the pool
+        self.count: int | None = recorded.count  # of the current devices; None if the start has changed the pool
         self.is_loss_unlogged = entry.state == STARTING and pool_disk_cache.has_given_up(name, entry.epoch)
         if self.is_loss_unlogged:
             self.gave_up_in = entry.epoch
             self.count = None
             # The detach may have left no mirror. The pool still needs a record, which keeps the detached half out.
             self.surveyor.current = recorded.current or ("",)
-        self.devices: Optional[PoolDevices] = None
+        self.devices: PoolDevices | None = None
         self.stale: tuple[str, ...] = ()
         self.logged_stale: tuple[str, ...] = ()
         self.warning = ""  # while its devices cannot be recorded
@@ -69,7 +69,7 @@ class PoolDeviceRecorder:
     def __init__(
         self,
         loop: asyncio.AbstractEventLoop,
-        run: Optional[Run],
+        run: Run | None,
         execution: GroupRunner,
         ledger: Callable[[], Ledger],
         submit: Callable[[Event], None],
@@ -110,7 +110,7 @@ class PoolDeviceRecorder:
         check = self._check_of_started.join([unit]) if is_starting else self._check({unit})
         try:
             pool = (await asyncio.wait_for(asyncio.shield(check), RECORD_TIMEOUT_S)).get(unit)
-        except asyncio.TimeoutError:
+        except TimeoutError:
             return
         if pool is not None:
             left_s = deadline - self._loop.time()

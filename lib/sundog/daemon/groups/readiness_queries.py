@@ -1,6 +1,6 @@
 """The part of the host's interface that checks readiness. Each call blocks."""
 
-from typing import Mapping, Sequence
+from collections.abc import Mapping, Sequence
 
 from sundog.config.model import Cluster, Group
 from sundog.core.group.readiness import Finding

@@ -3,8 +3,9 @@
 import asyncio
 import shlex
 import sys
+from collections.abc import Callable
 from functools import partial
-from typing import Callable, NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog.config.model import Group, Steps
 from sundog.core.cause import codes
@@ -42,11 +43,11 @@ class ScriptCall(NamedTuple):
     environment: str = Steps.script_environment
 
 
-def call_for_restart(group: Group, order: Restart) -> Optional[ScriptCall]:
+def call_for_restart(group: Group, order: Restart) -> ScriptCall | None:
     return _make_call(RESTART, group, order.resource, order.monitor, order.reason)
 
 
-def call_for_stop(group: Group, cause: Cause) -> Optional[ScriptCall]:
+def call_for_stop(group: Group, cause: Cause) -> ScriptCall | None:
     """Return the script call for a stop of the group, or None if the stop is not a recovery action or has no script."""
     if cause.code not in _ACTION_BY_STOP_CAUSE:
         return None
@@ -54,13 +55,11 @@ def call_for_stop(group: Group, cause: Cause) -> Optional[ScriptCall]:
     return _make_call(_ACTION_BY_STOP_CAUSE[cause.code], group, cause.resource, cause.monitor, reason)
 
 
-def _make_call(name: str, group: Group, resource: str, monitor: str, reason: str) -> Optional[ScriptCall]:
+def _make_call(name: str, group: Group, resource: str, monitor: str, reason: str) -> ScriptCall | None:
     return call_for_policy(recovery_settings(group, resource, monitor), name, group.name, resource, monitor, reason)
 
 
-def call_for_policy(
-    steps: Steps, name: str, group: str, resource: str, monitor: str, reason: str
-) -> Optional[ScriptCall]:
+def call_for_policy(steps: Steps, name: str, group: str, resource: str, monitor: str, reason: str) -> ScriptCall | None:
     """Return the script call before the recovery action `name`, or None if these settings have none."""
     if not steps.script or name not in steps.script_before:
         return None
@@ -70,8 +69,8 @@ def call_for_policy(
 async def run_script(
     loop: asyncio.AbstractEventLoop,
     log: LogFunction,
-    step: Optional[ScriptCall],
-    source: Optional[ScriptVariables] = None,
+    step: ScriptCall | None,
+    source: ScriptVariables | None = None,
 ) -> None:
     """Run the script until it exits or times out. A failure is logged, and does not affect the recovery action."""
     if step is None:

@@ -4,7 +4,7 @@ These restarts bypass the core, so they do not count as failures. Each start met
 """
 
 import asyncio
-from typing import Callable
+from collections.abc import Callable
 
 from sundog.core.cause import codes
 from sundog.core.messages import effects, events
@@ -19,7 +19,7 @@ class RequestedRestarts:
         self._group_runner = execution
         self._submit = submit
         # by group: the resource, and the future for its error
-        self._running: "dict[str, tuple[str, asyncio.Future[str]]]" = {}
+        self._running: dict[str, tuple[str, asyncio.Future[str]]] = {}
 
     def begin(self, group: str, epoch: int, resource: str, reason: str) -> "asyncio.Future[str]":
         """Begin a restart. Return a future whose result is the error text, or "" on success."""
@@ -34,7 +34,7 @@ class RequestedRestarts:
         return ended
 
     def _expect(self, group: str, resource: str) -> "asyncio.Future[str]":
-        ended: "asyncio.Future[str]" = self._group_runner.loop.create_future()
+        ended: asyncio.Future[str] = self._group_runner.loop.create_future()
         self._running[group] = resource, ended
         return ended
 

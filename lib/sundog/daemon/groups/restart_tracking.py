@@ -3,7 +3,8 @@
 Resources are identified by name.
 """
 
-from typing import AbstractSet, Iterable
+from collections.abc import Iterable
+from collections.abc import Set as AbstractSet
 
 from sundog.config.model import Group
 from sundog.daemon.groups.state_machine_types import with_dependents

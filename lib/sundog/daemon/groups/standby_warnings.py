@@ -1,6 +1,6 @@
 """Logs when this node is not ready to take over a group, so that the operator knows before a failover."""
 
-from typing import Callable, Mapping
+from collections.abc import Callable, Mapping
 
 from sundog.messages import msg
 

@@ -10,8 +10,9 @@ active although the group is not online, for example after a failed start or sto
 Only the state machine changes its fields, with its operations and their steps. Other code calls its methods.
 """
 
+from collections.abc import Collection, Mapping
+from collections.abc import Set as AbstractSet
 from dataclasses import replace
-from typing import AbstractSet, Collection, Mapping, Optional
 
 from sundog.config.model import Group
 from sundog.core.messages import events
@@ -51,9 +52,9 @@ class GroupStateMachine(PartialGroup):
         self.epoch = 0
         self._polled_at = 0.0
         # The results of the last operation of each kind.
-        self.activation: Optional[events.Activated] = None
+        self.activation: events.Activated | None = None
         self.pause_failure = ""
-        self._change: Optional[Change] = None
+        self._change: Change | None = None
         self._last_stop = LastStop()
         self._detached: list[Operation] = []  # earlier operations that a slow application holds up
         self._commands = GroupCommands(self)
@@ -63,7 +64,7 @@ class GroupStateMachine(PartialGroup):
     # ---- the current operation
 
     def _rest(self, phase: str) -> None:
-        self._operation: Optional[Operation] = None
+        self._operation: Operation | None = None
         self._resting_phase = phase
 
     def _follow(self, actions: list[GroupAction]) -> list[GroupAction]:
@@ -100,19 +101,19 @@ class GroupStateMachine(PartialGroup):
             self._operation = change
 
     @property
-    def _start_step(self) -> Optional[StartStep]:
+    def _start_step(self) -> StartStep | None:
         step = self._operation and self._operation.step
         return step if isinstance(step, StartStep) else None
 
     @property
-    def stop_step(self) -> Optional[StopStep]:
+    def stop_step(self) -> StopStep | None:
         step = self._operation and self._operation.step
         return step if isinstance(step, StopStep) else None
 
     def _list_operations(self) -> list[Operation]:
         return self._detached if self._operation is None else [self._operation, *self._detached]
 
-    def _find_stop(self, unit: Unit) -> Optional[StopStep]:
+    def _find_stop(self, unit: Unit) -> StopStep | None:
         steps = (operation.step for operation in self._list_operations() if unit in operation.scope)
         return next((step for step in steps if isinstance(step, StopStep)), None)
 
@@ -131,7 +132,7 @@ class GroupStateMachine(PartialGroup):
     def has_stop_step(self) -> bool:
         return any(isinstance(operation.step, StopStep) for operation in self._list_operations())
 
-    def is_under_way(self, step: Optional[StopStep]) -> bool:
+    def is_under_way(self, step: StopStep | None) -> bool:
         return any(operation.step is step for operation in self._list_operations())
 
     @property
@@ -167,7 +168,7 @@ class GroupStateMachine(PartialGroup):
         return self.phase == ACTIVATING and self._start_step is not None and self._start_step.has_waited_long
 
     @property
-    def direct_stop(self) -> Optional[DirectStop]:
+    def direct_stop(self) -> DirectStop | None:
         """The direct stops in progress."""
         step = self._start_step or self.stop_step
         return None if step is None else step.direct_stop
@@ -256,7 +257,7 @@ class GroupStateMachine(PartialGroup):
 
     # ---- orders
 
-    def adopt(self, states: UnitStates, assigned: Optional[str] = None) -> Optional[str]:
+    def adopt(self, states: UnitStates, assigned: str | None = None) -> str | None:
         """Adopt the states found at daemon start, and return the group's state (daemon/groups/adoption.py)."""
         self.states = self.own_states(states)
         if assigned == "stop-failed":
@@ -272,7 +273,7 @@ class GroupStateMachine(PartialGroup):
             self._commands.ignore_present_request()  # it may be from before the boot
         return adoption.state
 
-    def adopt_without(self, released: AbstractSet[str], states: UnitStates, assigned: Optional[str]) -> Optional[str]:
+    def adopt_without(self, released: AbstractSet[str], states: UnitStates, assigned: str | None) -> str | None:
         """Like `adopt`. The group is online without the `released` resources, as it is without suspended ones."""
         suspended = self.starts.suspended
         self.starts.suspended = suspended | released
@@ -518,7 +519,7 @@ class GroupStateMachine(PartialGroup):
         return self.finish_stop_order(self.direct_stop, StopResult(ok, reason, final), resource, detail)
 
     def finish_stop_order(
-        self, order: Optional[DirectStop], result: StopResult, resource: str, detail: str
+        self, order: DirectStop | None, result: StopResult, resource: str, detail: str
     ) -> list[GroupAction]:
         """Pass the result to the operation that gave the order, unless another has replaced it."""
         for operation in self._list_operations():

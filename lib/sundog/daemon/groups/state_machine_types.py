@@ -2,8 +2,9 @@
 helpers. Pure.
 """
 
+from collections.abc import Callable
 from graphlib import TopologicalSorter
-from typing import Callable, NamedTuple, Union
+from typing import NamedTuple
 
 from sundog.config.model import Group
 from sundog.core.messages.events import Event
@@ -100,7 +101,7 @@ class ServiceAwaited:
         return "HOST-SERVICE-AWAITED", "notice", text
 
 
-GroupAction = Union[Event, Disable, Enable, DirectStop, ResourceAdded, ResourcesResumed, ServiceAwaited]
+GroupAction = Event | Disable | Enable | DirectStop | ResourceAdded | ResourcesResumed | ServiceAwaited
 
 
 def stop_order(group: Group) -> list[str]:

@@ -5,8 +5,8 @@ manager knows that no state has changed, its last result is used again.
 """
 
 import asyncio
+from collections.abc import Callable, Collection
 from concurrent.futures import Executor
-from typing import Callable, Collection, Optional
 
 from sundog.daemon.groups.state_machine import ACTIVE, IDLE, GroupStateMachine
 from sundog.daemon.tasks import TaskSet, next_aligned
@@ -42,7 +42,7 @@ class StatePoller:
         self._tracks = tracks
         self._apply_states = apply_states
         self._log = log
-        self._timer: Optional[asyncio.TimerHandle] = None
+        self._timer: asyncio.TimerHandle | None = None
         self._is_polling = False
         self._not_before = 0.0  # a pause as long as the last poll leaves CPU time for the methods
         self._poll_again = False

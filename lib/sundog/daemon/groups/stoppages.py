@@ -3,7 +3,7 @@
 A polled state may be old. A stop therefore counts as a failure only if the unit has failed, or a method confirms it.
 """
 
-from typing import AbstractSet, Optional
+from collections.abc import Set as AbstractSet
 
 from sundog import platforms
 from sundog.core.cause import codes
@@ -128,7 +128,7 @@ def _is_recent(now: float, at: float) -> bool:
     return now < at + host_speed.scale(_STALE_S)
 
 
-def _explain_restart(resource: str, reason: str, has_begun: bool) -> Optional[Cause]:
+def _explain_restart(resource: str, reason: str, has_begun: bool) -> Cause | None:
     if reason == SMF_RESTART:
         return describe_crash(resource)
     if reason in (RESOURCE_RESTART, GROUP_RESTART):

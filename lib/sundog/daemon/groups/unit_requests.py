@@ -1,8 +1,8 @@
 """Passes the requests to start and stop units to the service manager, one at a time for each group."""
 
 import asyncio
+from collections.abc import Callable
 from concurrent.futures import Executor
-from typing import Callable
 
 from sundog.daemon.tasks import TaskSet
 from sundog.errors import SundogError

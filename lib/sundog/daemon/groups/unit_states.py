@@ -1,7 +1,7 @@
 """The last polled states of one group's units, and the facts that follow from those states alone. Pure."""
 
 import math
-from typing import Collection, Mapping, Optional
+from collections.abc import Collection, Mapping
 
 from sundog.config.model import Group
 from sundog.daemon.groups import progress
@@ -40,12 +40,12 @@ class GroupUnits:
     def reset_timers(self, scope: Collection[Unit]) -> None:
         """Restart the timer of inactivity, and those of the stops in `scope`, because a new order was given."""
         self._effective_multiplier = self.timeout_multiplier  # a method keeps the timeout that it began with
-        self.unchanged_since: Optional[float] = None
+        self.unchanged_since: float | None = None
         self._transitions = {
             unit: seen for unit, seen in self._transitions.items() if unit not in scope or seen[0].state == WAITING
         }
 
-    def restart_idle_timer(self, at: Optional[float] = None) -> None:
+    def restart_idle_timer(self, at: float | None = None) -> None:
         """Count the time without progress from `at`, or else from the next poll."""
         self.unchanged_since = at
 
@@ -147,7 +147,7 @@ class GroupUnits:
                 )
         return ""
 
-    def killed_at(self, resource: str) -> Optional[float]:
+    def killed_at(self, resource: str) -> float | None:
         """Return when the processes that the resource's stop leaves will be killed, or None if it is not stopping.
 
         The list of such processes can outlast the stop, so the resource may be starting again, or have been removed.

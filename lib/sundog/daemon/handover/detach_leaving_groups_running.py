@@ -3,7 +3,7 @@
 """
 
 from contextlib import suppress
-from typing import Protocol, Union
+from typing import Protocol
 
 from sundog import polling
 from sundog.core.lead import coordinator_detach
@@ -49,7 +49,7 @@ async def detach(daemon: DetachContext) -> None:
     )
 
 
-async def _send_request(daemon: DetachContext, kind: type[Union[DetachNode, AttachNode]]) -> None:
+async def _send_request(daemon: DetachContext, kind: type[DetachNode | AttachNode]) -> None:
     with suppress(NotPermitted):  # the ledger shows the outcome, and the request is repeated
         await daemon.request(kind(daemon.name, daemon.boot.boot_id, daemon.boot.incarnation))
 

@@ -9,8 +9,8 @@ import asyncio
 import contextlib
 import json
 import os
+from collections.abc import Callable
 from functools import partial
-from typing import Callable
 
 from sundog import polling
 from sundog.atomic_files import write_atomically

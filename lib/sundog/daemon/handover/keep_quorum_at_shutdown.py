@@ -9,7 +9,9 @@ node of a later round sees that the earlier ones are silent.
 """
 
 import asyncio
-from typing import AbstractSet, Callable, NamedTuple, Optional, Sequence
+from collections.abc import Callable, Sequence
+from collections.abc import Set as AbstractSet
+from typing import NamedTuple
 
 from sundog import polling
 from sundog.config import start_stop_timeouts
@@ -95,7 +97,7 @@ async def keep_voting_while_needed(daemon: HandoverContext) -> None:
         await asyncio.sleep(daemon.cluster.timing.beat_s)
 
 
-async def _query_leader(daemon: HandoverContext) -> Optional[str]:
+async def _query_leader(daemon: HandoverContext) -> str | None:
     """Return why the leader wants this node to wait, if it does.
 
     Raises NotPermitted if the leader has an earlier version.
@@ -106,7 +108,7 @@ async def _query_leader(daemon: HandoverContext) -> Optional[str]:
                 daemon.request(QueryShutdown(daemon.name)), _REPLY_TIMEOUTS * daemon.cluster.timing.timeout_s
             )
             return str(answer["text"])
-        except asyncio.TimeoutError:
+        except TimeoutError:
             if daemon.node.leader is None:
                 return None
 

@@ -6,7 +6,8 @@ running without a coordinator (detach_leaving_groups_running.py).
 """
 
 import asyncio
-from typing import Any, Awaitable, Callable, Coroutine, Protocol
+from collections.abc import Awaitable, Callable, Coroutine
+from typing import Any, Protocol
 
 from sundog import polling
 from sundog._cautions import forcing_a_stop
@@ -154,7 +155,7 @@ async def _hand_over_group(daemon: HandoverContext, group: str) -> bool:
     if before.state in (STARTING, ONLINE):
         try:
             await _request_handover(daemon, group)
-        except (NotPermitted, asyncio.TimeoutError) as error:
+        except (TimeoutError, NotPermitted) as error:
             if _entry(daemon, group) != before:
                 return True  # something else has changed the group in the meantime, so the caller checks again
             if not daemon.is_shutting_down:

@@ -3,7 +3,7 @@
 import math
 import os
 from contextlib import suppress
-from typing import Optional, Protocol
+from typing import Protocol
 
 from sundog import runtime
 from sundog.control.replies.groups import RecentAvailability
@@ -36,7 +36,7 @@ class ApplicationAvailability:
         self._read_at = -math.inf
         self._counted_at = -math.inf
 
-    def find(self, group: str, application: str) -> Optional[RecentAvailability]:
+    def find(self, group: str, application: str) -> RecentAvailability | None:
         figures = self._figures.get(name_subject(group, application))
         if figures is None:
             return None

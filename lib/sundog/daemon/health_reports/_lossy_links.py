@@ -1,6 +1,7 @@
 """Names the links on which this node's tests show that large packets are lost (net/tcp/_path_health.py)."""
 
-from typing import AbstractSet, Iterator
+from collections.abc import Iterator
+from collections.abc import Set as AbstractSet
 
 from sundog.config.model import Cluster
 from sundog.config.sections.heartbeat_links import is_in_subnets, lan_endpoints

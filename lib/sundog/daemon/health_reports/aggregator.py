@@ -5,7 +5,8 @@ nodes send it their reports. They get back all reports, the collector's view of 
 problem began. Each node then runs the same model on the same evidence. Times are seconds of the event loop's clock.
 """
 
-from typing import Any, Mapping, NamedTuple, Optional, Protocol, cast
+from collections.abc import Mapping
+from typing import Any, NamedTuple, Protocol, cast
 
 from sundog import runtime
 from sundog.config.fence_offers import offer_devices
@@ -53,7 +54,7 @@ class ReceivedReport(NamedTuple):
     report: NodeReport
     run: int
     at: float
-    daemons: Mapping[str, Optional[float]]
+    daemons: Mapping[str, float | None]
 
     def as_plain(self, now: float) -> Plain:
         report = evidence_codec.write_report(self.report)
@@ -88,7 +89,7 @@ class HealthAggregator:
         self._reports: dict[str, ReceivedReport] = {}
         # By group, and by application or "": the epoch, the serial number, the time, and whether the proof holds.
         self._proofs: dict[str, dict[str, tuple[int, int, float, bool]]] = {}
-        self._view: Optional[ReceivedView] = None
+        self._view: ReceivedView | None = None
         self._view_inputs: tuple[object, ...] = ()
         self._newest: dict[str, tuple[int, float]] = {}  # node -> incarnation and clock of its last message
         self._unheard: set[str] = set()
@@ -97,7 +98,7 @@ class HealthAggregator:
         self.services = ServiceTimes(daemon.history_recorder.outages.find_last_evidence)
         self.applications = ServiceTimes(lambda group, owner: None)  # by `name_subject`
         self._standbys = StandbySearch(self._clock, runtime.current().thread_time)
-        self._latest: Optional[Assessment] = None
+        self._latest: Assessment | None = None
 
     @property
     def latest(self) -> Assessment:
@@ -254,7 +255,7 @@ class HealthAggregator:
 
     def _own_report(self, now: float) -> ReceivedReport:
         report = NodeReport()
-        ages: Mapping[str, Optional[float]] = {}
+        ages: Mapping[str, float | None] = {}
         with self._internal_errors.suppress(HEALTH):
             report = self._local_report.build()
             ages = self._local_report.daemon_ages()
@@ -267,7 +268,7 @@ class HealthAggregator:
         is_replaced = member is not None and received.run < member.incarnation
         return name == self._name or (now - received.at < REPORT_LIFETIME_S and not is_replaced)
 
-    def _current_view(self, now: float, has_quorum: bool) -> Optional[ClusterView]:
+    def _current_view(self, now: float, has_quorum: bool) -> ClusterView | None:
         """Return the view of the cluster.
 
         The last leader's view is used during an election, so that problems do not seem to end.

@@ -6,7 +6,8 @@ parts. The traceback goes to the service's log, and the node has a problem until
 
 import contextlib
 import traceback
-from typing import Callable, Iterator, NamedTuple
+from collections.abc import Callable, Iterator
+from typing import NamedTuple
 
 from sundog.errors import SundogError
 from sundog.health.problem import Problem

@@ -6,7 +6,8 @@ lease depends on them. A node of an earlier version refuses them, and is then li
 
 import asyncio
 import json
-from typing import Any, Callable, NamedTuple
+from collections.abc import Callable
+from typing import Any, NamedTuple
 
 from sundog import runtime
 from sundog.control.operation_table import BadRequest

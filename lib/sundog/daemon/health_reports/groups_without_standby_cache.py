@@ -4,7 +4,7 @@ In a large cluster whose nodes are full, the search takes a noticeable part of t
 when one of its inputs has changed, and a slow search only after a pause.
 """
 
-from typing import Callable, Mapping
+from collections.abc import Callable, Mapping
 
 from sundog.config.model import Cluster
 from sundog.core.ledger.ledger import Ledger

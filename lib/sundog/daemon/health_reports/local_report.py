@@ -1,8 +1,9 @@
 """Builds this node's health report from its core, its host probes, its daemons and its health checks."""
 
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 from itertools import islice
-from typing import Callable, Iterator, Mapping, Optional, Protocol
+from typing import Protocol
 
 from sundog import platforms
 from sundog.alertd import status_report
@@ -69,7 +70,7 @@ class LocalReportContext(HostFindingsContext, Protocol):
     rollout: ConfigRollout
     shutdown_wait_reason: str
 
-    def find_verdict(self, group: str) -> Optional[Verdict]: ...
+    def find_verdict(self, group: str) -> Verdict | None: ...
 
     def list_start_errors(self, group: str) -> Mapping[str, StartError]: ...
 
@@ -84,7 +85,7 @@ class LocalReportBuilder:
         daemon: LocalReportContext,
         space_watch: disk_space.DiskSpaceMonitor,
         standby_warnings: Callable[[], list[Problem]],
-        find_machine: Callable[[], Optional[VirtualMachine]],
+        find_machine: Callable[[], VirtualMachine | None],
     ) -> None:
         self._standby_warnings = standby_warnings
         self._daemon = daemon
@@ -159,7 +160,7 @@ class LocalReportBuilder:
             return report._replace(unreached=(*report.unreached, voters.ARBITER))
         return report
 
-    def daemon_ages(self) -> dict[str, Optional[float]]:
+    def daemon_ages(self) -> dict[str, float | None]:
         """Return the time since each daemon last responded, or None for one that has not responded yet."""
         daemon = self._daemon
         failfast_at = daemon.failfast_settings.replied_at

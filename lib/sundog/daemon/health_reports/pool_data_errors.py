@@ -6,8 +6,8 @@ The preflight of a replica keeps its group off a damaged standby.
 
 import asyncio
 import contextlib
+from collections.abc import Callable, Collection, Iterator, Mapping
 from functools import partial
-from typing import Callable, Collection, Iterator, Mapping, Optional
 
 from sundog.config.model import Cluster
 from sundog.daemon.tasks import in_thread, sleep_aligned
@@ -35,7 +35,7 @@ class DataErrorMonitor:
         self._damaged: dict[str, DamagedStandbys] = {}
         self._degraded: set[str] = set()
 
-    async def watch(self, run: Optional[Run]) -> None:
+    async def watch(self, run: Run | None) -> None:
         """Run one command at a time for all pools. If it fails or hangs, the last result stays.
 
         `run` is None on a host without ZFS.

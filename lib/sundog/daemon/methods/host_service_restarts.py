@@ -7,7 +7,8 @@ counts restarts afterwards. While the resource is suspended, a hold file keeps t
 
 import asyncio
 import contextlib
-from typing import Callable, Iterator, NamedTuple, Optional, Protocol
+from collections.abc import Callable, Iterator
+from typing import NamedTuple, Protocol
 
 from sundog._interfaces.resource_type import load_type_or_defaults
 from sundog.config.model import Cluster
@@ -57,7 +58,7 @@ class HostServices:
         self._daemon = daemon
         self._gate = gate
         self._holds = holds
-        self._cluster: Optional[Cluster] = None
+        self._cluster: Cluster | None = None
         self._services: list[HostService] = []
         self._readings: dict[HostService, ServiceReading] = {}
         self._is_reading = False
@@ -158,7 +159,7 @@ class HostServices:
             self._readings[host_service] = ServiceReading(unit, service, self._holds.has(host_service.name))
 
     async def _follow_transition(
-        self, host_service: HostService, snapshot: GroupSnapshot, service: StartRecord, before: Optional[ServiceReading]
+        self, host_service: HostService, snapshot: GroupSnapshot, service: StartRecord, before: ServiceReading | None
     ) -> None:
         """Failed checks are deferred while the service stops or starts, and discarded once it runs."""
         in_transition = service.status.in_transition
@@ -186,7 +187,7 @@ class HostServices:
         return any(problem.is_pending for unit, problem in problems.items() if unit.resource == host_service.resource)
 
     async def _apply_rules(
-        self, host_service: HostService, snapshot: GroupSnapshot, now: StartRecord, before: Optional[ServiceReading]
+        self, host_service: HostService, snapshot: GroupSnapshot, now: StartRecord, before: ServiceReading | None
     ) -> None:
         copy = self._daemon.node.ledger.groups.get(host_service.group, NEW_ENTRY).find_copy(host_service.resource)
         must_hold = host_service.resource in snapshot.suspended or copy is not None

@@ -27,7 +27,7 @@ class Permits:
         self.restart_gate = RestartGate(daemon)
         self.clock_jumps = 0  # clock jumps since the daemon started
         self._request_count = 0
-        self._waiting: dict[int, "asyncio.Future[effects.AnswerPermit]"] = {}
+        self._waiting: dict[int, asyncio.Future[effects.AnswerPermit]] = {}
 
     def handle_answer(self, effect: effects.AnswerPermit) -> None:
         self._waiting[effect.request_id].set_result(effect)
@@ -70,7 +70,7 @@ class Permits:
             jumps = self.clock_jumps
             self._request_count = self._request_count + 1
             request_id = self._request_count
-            answered: "asyncio.Future[effects.AnswerPermit]" = self._daemon.loop.create_future()
+            answered: asyncio.Future[effects.AnswerPermit] = self._daemon.loop.create_future()
             self._waiting[request_id] = answered
             self._daemon.submit(events.PermitRequested(request_id, group, resource))
             # No timeout is needed: the core answers every request within the cluster's timeout.

@@ -8,7 +8,8 @@ Three kinds of start are not counted: those that the coordinator has ordered, th
 and those that an operator requests from the service manager.
 """
 
-from typing import Mapping, Optional, Protocol
+from collections.abc import Mapping
+from typing import Protocol
 
 from sundog import platforms
 from sundog._interfaces.resource_type import load_type_or_defaults
@@ -39,7 +40,7 @@ class RestartGateContext(Coordinator, Protocol):
 class RestartGate:
     def __init__(self, daemon: RestartGateContext) -> None:
         self._daemon = daemon
-        self._answer: Optional[effects.AnswerRestart] = None
+        self._answer: effects.AnswerRestart | None = None
         self._asked_in: dict[tuple[str, str], str] = {}  # the occasion of the last request
 
     async def refusal(self, group: str, name: str) -> str:

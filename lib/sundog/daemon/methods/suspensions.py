@@ -3,7 +3,7 @@
 A service of the host is also held while another node has a copy, because its restart asks for no permit.
 """
 
-from typing import Optional, Protocol
+from typing import Protocol
 
 from sundog import platforms
 from sundog._interfaces.resource_type import load_type_or_defaults
@@ -27,9 +27,9 @@ class Suspensions:
     def __init__(self, daemon: SuspensionContext, run: str) -> None:
         self._daemon = daemon
         self.holds = HoldFiles(run)
-        self._ledger: Optional[Ledger] = None
-        self._cluster: Optional[Cluster] = None
-        self._held: Optional[set[str]] = None  # names of services; None before the first `follow`
+        self._ledger: Ledger | None = None
+        self._cluster: Cluster | None = None
+        self._held: set[str] | None = None  # names of services; None before the first `follow`
 
     def follow(self) -> None:
         """Apply the suspensions.

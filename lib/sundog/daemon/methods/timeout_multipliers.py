@@ -3,7 +3,7 @@
 import asyncio
 import os
 from concurrent.futures import Executor
-from typing import Optional, Protocol
+from typing import Protocol
 
 from sundog import platforms
 from sundog.atomic_files import write_atomically
@@ -39,7 +39,7 @@ class TimeoutMultipliers:
         # Units may survive a reboot, so the marker for their changed timeouts must survive too.
         self._factors_path = os.path.join(run, TIMEOUT_MULTIPLIER_FILE)
         self._marker_path = os.path.join(var, "stretched")
-        self._written: Optional[Limits] = None if os.path.exists(self._marker_path) else _NO_MULTIPLIERS
+        self._written: Limits | None = None if os.path.exists(self._marker_path) else _NO_MULTIPLIERS
         self._wanted = _NO_MULTIPLIERS
         self._writing = False
 

@@ -1,6 +1,6 @@
 """The latest run of bad results of each health check, confirmed or not. Times are on the loop's clock."""
 
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 #: Two reports of one instant differ by the delays of their requests.
 _SAME_INSTANT_S = 0.1
@@ -14,7 +14,7 @@ class BadRun(NamedTuple):
     first_at: float
     last_at: float
     #: The last good result and the first bad one after it, even if the check was reset since, as by an aborted stop.
-    onset: Optional[tuple[float, float]]
+    onset: tuple[float, float] | None
     is_over: bool = False
     message: str = ""  # of its first result
 
@@ -23,7 +23,7 @@ class BadResults:
     def __init__(self) -> None:
         self._runs: dict[tuple[str, str], BadRun] = {}
 
-    def find(self, group: str, check: str) -> Optional[BadRun]:
+    def find(self, group: str, check: str) -> BadRun | None:
         return self._runs.get((group, check))
 
     def add(self, group: str, check: str, now: float, since: float, has_passed: bool, message: str = "") -> bool:

@@ -1,6 +1,6 @@
 """Describes the health checks of a group for its verdict. Times are on the loop's clock."""
 
-from typing import Container
+from collections.abc import Container
 
 from sundog.core.group.service_verdict import CheckEvidence
 from sundog.core.ledger import maintenance

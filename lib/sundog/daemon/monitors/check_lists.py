@@ -1,6 +1,6 @@
 """Builds the lists of health checks that monitord gets through the control operation `watched`."""
 
-from typing import Callable, Collection, Optional
+from collections.abc import Callable, Collection
 
 from sundog._interfaces.monitor_type import load_monitor_type
 from sundog._interfaces.resource_type import load_type_or_defaults
@@ -26,7 +26,7 @@ class CheckLists:
         self._ledger = ledger
         self.awaited: dict[str, list[str]] = {}  # by group: the checks for which an outage waits
         self.has_verified_monitors = False  # this node records which monitors have had a good result
-        self.unrecorded_format: Optional[int] = None  # the ledger format that keeps monitord from recording paths
+        self.unrecorded_format: int | None = None  # the ledger format that keeps monitord from recording paths
 
     def list_checks(self, online: OnlineRun, names: Collection[str], now: float) -> Plain:
         group = online.group
@@ -50,7 +50,7 @@ class CheckLists:
             **({"monitors": monitors} if group.monitors else {}),
         }
 
-    def list_monitors(self, group: str, monitors: tuple[Monitor, ...], definition: Optional[Group] = None) -> Plain:
+    def list_monitors(self, group: str, monitors: tuple[Monitor, ...], definition: Group | None = None) -> Plain:
         specs = specs_and_status_rows.monitor_specs(monitors)
         for monitor in monitors if self.has_verified_monitors else ():
             if monitor.name in specs:

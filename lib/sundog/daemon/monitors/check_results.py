@@ -1,6 +1,7 @@
 """The latest result of each health check of this node's groups, and its times on the loop's clock."""
 
-from typing import Callable, Mapping, NamedTuple, Optional
+from collections.abc import Callable, Mapping
+from typing import NamedTuple
 
 from sundog.config.model import Group
 from sundog.core.messages.check_result import BAD, GOOD, CheckResult
@@ -41,7 +42,7 @@ class CheckResults:
         #: Returns for how long nothing has answered in a resource's network, which its own check does not notice.
         self.find_silence_s = find_silence_s
 
-    def store(self, online: OnlineRun, name: str, result: CheckResult) -> Optional[CheckResult]:
+    def store(self, online: OnlineRun, name: str, result: CheckResult) -> CheckResult | None:
         """Store a result, and return the previous one of this run."""
         key = online.group.name, name
         before, since = self.find(online, name)
@@ -100,7 +101,7 @@ class CheckResults:
         self._results.clear()
         self.revision += 1
 
-    def find(self, online: OnlineRun, name: str) -> tuple[Optional[CheckResult], float]:
+    def find(self, online: OnlineRun, name: str) -> tuple[CheckResult | None, float]:
         """Return the last result of a check in this run, and the time at which the check entered that state."""
         run, result, since = self._results.get((online.group.name, name), (NO_RUN, None, 0.0))
         fault = self._network_faults.get((online.group.name, name))
@@ -108,7 +109,7 @@ class CheckResults:
             return fault.result, fault.found_at
         return (result, since) if run == online.run else (None, 0.0)
 
-    def passed_at(self, online: OnlineRun, name: str) -> Optional[float]:
+    def passed_at(self, online: OnlineRun, name: str) -> float | None:
         result, since = self.find(online, name)
         return since if result is not None and result.state == GOOD and not _is_failing(result) else None
 
@@ -136,5 +137,5 @@ class CheckResults:
         )
 
 
-def _is_failing(result: Optional[CheckResult]) -> bool:
+def _is_failing(result: CheckResult | None) -> bool:
     return result is not None and (result.state == BAD or result.unavailable is not None)

@@ -10,8 +10,9 @@ stays unverified after a start, on any node.
 
 import asyncio
 import contextlib
+from collections.abc import Callable, Coroutine, Iterable
 from functools import partial
-from typing import Any, Callable, Coroutine, Iterable
+from typing import Any
 
 from sundog.atomic_files import write_atomically
 from sundog.config.model import Cluster

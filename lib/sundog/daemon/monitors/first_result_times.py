@@ -1,6 +1,7 @@
 """Measures the time from a group's start to the first good result of each monitor, for the timeline."""
 
-from typing import Any, Callable, Optional
+from collections.abc import Callable
+from typing import Any
 
 from sundog.config.model import Group
 from sundog.messages import msg
@@ -13,7 +14,7 @@ class FirstResultTimer:
         self._node = node
         self._clock = clock
         self._log = log
-        self._awaited: dict[str, tuple[float, dict[str, Optional[float]]]] = {}
+        self._awaited: dict[str, tuple[float, dict[str, float | None]]] = {}
 
     def record_online(self, group: Group) -> None:
         """Begin timing a group. A member of an `any` monitor may never be good, so only the combined

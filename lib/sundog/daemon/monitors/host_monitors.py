@@ -4,7 +4,8 @@ This module keeps the check results for the status, passes them to the core, and
 """
 
 import asyncio
-from typing import Any, Callable, Coroutine, Iterable, Mapping, Optional
+from collections.abc import Callable, Coroutine, Iterable, Mapping
+from typing import Any
 
 from sundog.config.model import Monitor, Steps
 from sundog.core.cause import legacy
@@ -47,7 +48,7 @@ class HostMonitors:
         log: Callable[..., None],
         begin: Callable[[Coroutine[Any, Any, None]], object],
         condemn: Callable[[], None],
-        variables: Optional[ScriptVariables] = None,
+        variables: ScriptVariables | None = None,
     ) -> None:
         self._variables = variables
         self._loop = loop
@@ -61,7 +62,7 @@ class HostMonitors:
         ] = {}  # by monitor: its result, and when it entered that state
         self._configured_at: dict[str, float] = {}  # by monitor: when it was added or last changed
         self._recovery = HostRecovery()
-        self._timer: Optional[asyncio.TimerHandle] = None
+        self._timer: asyncio.TimerHandle | None = None
 
     def recall(self, journal: Iterable[Mapping[str, Any]]) -> None:
         """Take over the failures that an earlier coordinator has logged, so that their end is logged too."""
@@ -122,7 +123,7 @@ class HostMonitors:
     def close(self) -> None:
         self._set_timer(None)
 
-    def _result(self, name: str) -> Optional[CheckResult]:
+    def _result(self, name: str) -> CheckResult | None:
         return self._results[name][0] if name in self._results else None
 
     def _store_result(self, name: str, result: CheckResult) -> None:
@@ -143,7 +144,7 @@ class HostMonitors:
             self._carry_out(effect)
         self._set_timer(self._recovery.wake_at)
 
-    def _set_timer(self, at: Optional[float]) -> None:
+    def _set_timer(self, at: float | None) -> None:
         if self._timer is not None:
             self._timer.cancel()
         self._timer = None if at is None else self._loop.call_at(at, self._submit, Tick())

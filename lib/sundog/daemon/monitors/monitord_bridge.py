@@ -5,8 +5,10 @@ The coordinator also works without monitord. Times are seconds on the loop's clo
 
 import asyncio
 import contextlib
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Set as AbstractSet
 from functools import partial
-from typing import AbstractSet, Any, Callable, Iterable, Iterator, Mapping, NamedTuple, Optional
+from typing import Any, NamedTuple, Optional
 
 from sundog.config import start_stop_timeouts
 from sundog.config.model import Cluster, Group, Monitor
@@ -128,14 +130,14 @@ class HealthTracker:
         self._smf_restarts = SmfRestartLog(loop.time, log)
         self._failures: dict[tuple[str, str], ReportedFailure] = {}
         self._rebooted_at: dict[str, float] = {}  # by zone
-        self._deferred: Optional[asyncio.TimerHandle] = None  # re-evaluates the deferred failures
+        self._deferred: asyncio.TimerHandle | None = None  # re-evaluates the deferred failures
         # by GROUP.MONITOR: durations of its last and slowest check
         self.timings: Mapping[str, tuple[float, float]] = {}
         self._maintenance: maintenance.MaintenanceRecords = {}
-        self._host_monitors: Optional[HostMonitors] = None
-        self.verified: Optional[VerifiedMonitors] = None
+        self._host_monitors: HostMonitors | None = None
+        self.verified: VerifiedMonitors | None = None
         self._tasks = TaskSet(loop, msg("the recovery for a monitor"))
-        self._comparisons: dict[tuple[str, str], "asyncio.Task[None]"] = {}
+        self._comparisons: dict[tuple[str, str], asyncio.Task[None]] = {}
 
     def attach(
         self,
@@ -640,7 +642,7 @@ class HealthTracker:
             if result.state == BAD or (since >= failing_since and self.is_verified(group.name, monitor)):
                 yield Cause(RESOURCE_FAILED, resource=resource, monitor=monitor.name, detail=result.message)
 
-    def passed_at(self, group: str, name: str) -> Optional[float]:
+    def passed_at(self, group: str, name: str) -> float | None:
         """Return since when a check has been good, or None if it is not. One that no longer counts passes now."""
         definition = self._groups[group].checked_group
         if name not in check_names(definition) or any(name in monitor.members for monitor in definition.monitors):
@@ -657,7 +659,7 @@ class HealthTracker:
             return 0.0
         return self._results.failing_for_s(online, failure.by)
 
-    def find_failing_s(self, group: str, checks: Optional[Iterable[CheckEvidence]] = None) -> float:
+    def find_failing_s(self, group: str, checks: Iterable[CheckEvidence] | None = None) -> float:
         """Return the seconds since the oldest confirmed failure of these checks, or all of the group's, began, or 0."""
         checks = self.list_evidence(group) if checks is None else checks
         failed = (check.name for check in checks if check.failure and not check.is_ignored)

@@ -2,7 +2,7 @@
 
 import asyncio
 import contextlib
-from typing import Callable, Optional
+from collections.abc import Callable
 
 from sundog import platforms
 from sundog.daemon.monitors.monitord_liveness import MonitordLiveness
@@ -30,7 +30,7 @@ class MonitordConnection:
         self.liveness = MonitordLiveness(loop.time)
         self.changed_at = loop.time()  # when monitord last connected or disconnected
         self._subscribers: list[asyncio.Event] = []
-        self._missing_timer: Optional[asyncio.TimerHandle] = None
+        self._missing_timer: asyncio.TimerHandle | None = None
         self._is_missing = False
 
     def add(self, changed: asyncio.Event) -> None:

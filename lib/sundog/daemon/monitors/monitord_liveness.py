@@ -4,7 +4,8 @@ monitord reports a result only when it changes, so an unchanged "good" proves no
 every few seconds, with the checks that it has completed since the last one.
 """
 
-from typing import Any, Callable, Iterable, Optional
+from collections.abc import Callable, Iterable
+from typing import Any
 
 from sundog.core.messages.check_result import UNKNOWN
 from sundog.daemon.monitors.specs_and_status_rows import OFF
@@ -19,7 +20,7 @@ class MonitordLiveness:
     def __init__(self, clock: Callable[[], float]) -> None:
         self._clock = clock
         self.is_connected = False
-        self._last_contact_at: Optional[float] = None
+        self._last_contact_at: float | None = None
         self._sends_keepalives = False  # an earlier version does not
         self._checked_at: dict[str, float] = {}  # by GROUP.NAME
 
@@ -41,7 +42,7 @@ class MonitordLiveness:
             self._checked_at[f"{group}.{name}"] = self._clock()
 
     @property
-    def age_s(self) -> Optional[float]:
+    def age_s(self) -> float | None:
         """The time since the last keepalive, or None if monitord has not connected yet."""
         return None if self._last_contact_at is None else self._clock() - self._last_contact_at
 

@@ -1,6 +1,7 @@
 """One period in which a group is online on this node, as its health checks see it. Times are on the loop's clock."""
 
-from typing import Iterable, Mapping, NamedTuple
+from collections.abc import Iterable, Mapping
+from typing import NamedTuple
 
 from sundog.config.model import Group
 from sundog.json_types import Plain

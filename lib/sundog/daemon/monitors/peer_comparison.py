@@ -5,7 +5,7 @@ IS_COMPARED_WITH_PEERS. Standbys are not marked as not ready, so the group still
 """
 
 import asyncio
-from typing import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 
 from sundog.config.model import Monitor
 from sundog.core.messages.check_result import BAD, GOOD, UNKNOWN, CheckResult

@@ -1,6 +1,7 @@
 """Handles resources that SMF restarts on its own: finds the check results that are now stale, and logs the restart."""
 
-from typing import Any, Callable
+from collections.abc import Callable
+from typing import Any
 
 from sundog import platforms
 from sundog.config.model import Group

@@ -1,7 +1,7 @@
 """Builds the check definitions for monitord, the status rows, and the results of combined monitors. Pure."""
 
 import ipaddress
-from typing import Callable, Mapping, Optional, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from urllib.parse import urlsplit
 
 from sundog._interfaces.monitor_type import load_monitor_type
@@ -153,7 +153,7 @@ def combined_results(
     monitors: Sequence[Monitor],
     entries: maintenance.MaintenanceRecords,
     group: str,
-    result_of: Callable[[str], Optional[CheckResult]],
+    result_of: Callable[[str], CheckResult | None],
 ) -> dict[str, CheckResult]:
     """Return the result of each `any` and `all` monitor. A suspended member never counts as bad or unavailable."""
     suspended = maintenance.suspended_parts(entries, group)

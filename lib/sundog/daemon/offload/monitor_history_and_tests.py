@@ -3,7 +3,8 @@ nodes.
 """
 
 import asyncio
-from typing import Any, Awaitable, Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from typing import Any
 
 from sundog.config.model import Monitor
 from sundog.daemon.monitors.specs_and_status_rows import monitor_spec

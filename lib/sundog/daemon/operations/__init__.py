@@ -8,8 +8,10 @@ A handler that takes a `SharedCall` in place of a `ClientCall` also serves the P
 
 import asyncio
 import os
+from collections.abc import Awaitable, Callable, Collection, Coroutine
+from contextlib import AbstractContextManager
 from importlib import import_module
-from typing import Any, Awaitable, Callable, Collection, ContextManager, Coroutine, Optional, Protocol
+from typing import Any, Protocol
 
 from sundog.control.client import MAX_COMMENT_LENGTH
 from sundog.control.message_transport import encode_document, encode_with_ids
@@ -26,7 +28,7 @@ from sundog.text import clean
 
 MAX_NOTE_LENGTH = 1000
 
-Handler = Callable[..., Awaitable[Optional[Answer]]]
+Handler = Callable[..., Awaitable[Answer | None]]
 
 
 class SharedServices(Protocol):
@@ -44,11 +46,11 @@ class SharedServices(Protocol):
 
     def zones_by_group(self) -> dict[str, list[str]]: ...
 
-    def register_follower(self, call: "SharedCall") -> ContextManager[None]: ...
+    def register_follower(self, call: "SharedCall") -> AbstractContextManager[None]: ...
 
-    def register_watcher(self, call: "SharedCall") -> ContextManager[asyncio.Event]: ...
+    def register_watcher(self, call: "SharedCall") -> AbstractContextManager[asyncio.Event]: ...
 
-    def measure_status_cost(self) -> ContextManager[None]: ...
+    def measure_status_cost(self) -> AbstractContextManager[None]: ...
 
     async def authorise(self, call: "SharedCall") -> None: ...
 
@@ -130,7 +132,7 @@ class SharedCall:
 class SharedHandler(Protocol):
     """A handler that needs no more than a `ControlBackend`."""
 
-    def __call__(self, call: SharedCall, /, *args: Any, **kwargs: Any) -> Awaitable[Optional[Answer]]: ...
+    def __call__(self, call: SharedCall, /, *args: Any, **kwargs: Any) -> Awaitable[Answer | None]: ...
 
 
 class HandlerServices(SharedServices, Protocol):

@@ -2,8 +2,8 @@
 
 import asyncio
 import re
+from collections.abc import Collection
 from dataclasses import replace
-from typing import Collection
 
 from sundog import runtime
 from sundog.control.operation_table import BadRequest

@@ -1,8 +1,8 @@
 """The operation that stops or starts one resource: it changes the ledger's record, and then waits for the owner."""
 
 import asyncio
+from collections.abc import Collection
 from contextlib import suppress
-from typing import Collection, Optional
 
 from sundog import polling, runtime
 from sundog.config.model import Group
@@ -184,7 +184,7 @@ async def _start_suspended(daemon: Daemon, group: str, resource: str) -> None:
         daemon.health_tracker.record_started_again(group, resource)
 
 
-def _find_failure(daemon: Daemon, group: str, resource: str, is_stop: bool) -> Optional[str]:
+def _find_failure(daemon: Daemon, group: str, resource: str, is_stop: bool) -> str | None:
     """Return why the stop or start has failed on this node, "" if it has succeeded, or None while it is under way."""
     snapshot = daemon.group_runner.snapshots.latest.get(group)
     entry = _find_entry(daemon, group)

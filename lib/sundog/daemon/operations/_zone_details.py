@@ -2,8 +2,9 @@
 
 import asyncio
 import os
+from collections.abc import Callable
 from functools import partial
-from typing import Callable, Optional, TypeVar
+from typing import TypeVar
 
 from sundog import platforms, runtime
 from sundog.control.rights import derive_rights, list_zone_authorisations
@@ -45,10 +46,10 @@ async def _measure(call: ClientCall, zone: str) -> Answer:
 
     errors: list[str] = []
 
-    async def sample(key: str, valid_s: float, measure: Callable[[], Result]) -> Optional[Result]:
+    async def sample(key: str, valid_s: float, measure: Callable[[], Result]) -> Result | None:
         try:
             return await call.daemon.samples.read(key, valid_s, _WAIT_S, measure)
-        except asyncio.TimeoutError:
+        except TimeoutError:
             errors.append(msg("{node} has not finished its measurement", node=call.daemon.name))
         except (OSError, ValueError, SundogError):  # the command's output may name other zones
             errors.append(msg("a measurement has failed on {node}, and is tried again later", node=call.daemon.name))

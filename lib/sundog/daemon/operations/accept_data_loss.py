@@ -1,7 +1,8 @@
 """Operations behind `sundog group online --accept-loss`: find the stale data, and record the operator's consent."""
 
+from collections.abc import Mapping
 from functools import partial
-from typing import Any, Mapping
+from typing import Any
 
 from sundog import polling
 from sundog.config.model import Group

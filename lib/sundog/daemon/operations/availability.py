@@ -1,7 +1,7 @@
 """Operations that report the downtime of each group, and the readiness of its standbys."""
 
 import os
-from typing import Mapping, Sequence
+from collections.abc import Mapping, Sequence
 
 from sundog import runtime
 from sundog.control.rights import Rights

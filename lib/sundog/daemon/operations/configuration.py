@@ -1,9 +1,9 @@
 """Operations on the cluster's configuration: export, diff, apply, rollback."""
 
 import asyncio
+from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial
-from typing import Optional, Sequence
 
 from sundog.config.model import Cluster
 from sundog.control._change_effects import describe_effects
@@ -56,7 +56,7 @@ async def diff_config(
     source: str,
     files: dict[str, str],
     version: int,
-    base_version: Optional[int],
+    base_version: int | None,
     check: bool,
     keep_running: Sequence[str] = (),
     next_boot: bool = False,
@@ -119,7 +119,7 @@ async def apply_config(
     call: ClientCall,
     source: str,
     files: dict[str, str],
-    base_version: Optional[int],
+    base_version: int | None,
     stop: bool,
     check: bool,
     by: str,
@@ -128,7 +128,7 @@ async def apply_config(
     what: str = msg("apply a configuration"),
     keep_running: Sequence[str] = (),
     next_boot: bool = False,
-    adopted: Optional[Sequence[str]] = None,
+    adopted: Sequence[str] | None = None,
     accept_outage: bool = False,
 ) -> Answer:
     """`adopted` marks a rollback, and has the resources that the undone changes have adopted."""
@@ -148,7 +148,7 @@ async def apply_config(
 async def roll_back_config(
     call: ClientCall,
     version: int,
-    base_version: Optional[int],
+    base_version: int | None,
     stop: bool,
     check: bool,
     by: str,
@@ -183,7 +183,7 @@ async def _list_adopted_since(daemon: Daemon, version: int) -> list[str]:
     return [path for summary in summaries if summary["version"] > version for path in summary["adopted"].split()]
 
 
-def _refuse_stops(plan: ChangePlan, may_stop_others: bool) -> Optional[ConfigProblem]:
+def _refuse_stops(plan: ChangePlan, may_stop_others: bool) -> ConfigProblem | None:
     """Return an error if a change that is meant to leave resources running would stop one of them, or another."""
     resources = plan.resources
     for name in {path.partition(".")[0] for path in resources.kept} - plan.list_releases().keys():
@@ -197,7 +197,7 @@ def _refuse_stops(plan: ChangePlan, may_stop_others: bool) -> Optional[ConfigPro
     )
 
 
-async def _refuse_in_split(daemon: Daemon, new: Cluster) -> Optional[ConfigProblem]:
+async def _refuse_in_split(daemon: Daemon, new: Cluster) -> ConfigProblem | None:
     """Return an error if a member could not fetch a new configuration, which does not fit on a quorum device."""
     relayed = daemon.list_relayed_nodes()
     if not relayed or new.digest == daemon.node.ledger.config_digest:
@@ -216,13 +216,13 @@ async def _apply(
     daemon: Daemon,
     source: str,
     files: dict[str, str],
-    base: Optional[int],
+    base: int | None,
     stop: bool,
     check: bool,
     origin: ChangeOrigin,
     undoes: bool,
     keep_running: Sequence[str],
-    adopted: Optional[Sequence[str]],
+    adopted: Sequence[str] | None,
     accepts_outage: bool,
 ) -> Answer:
     rollout = daemon.rollout

@@ -13,7 +13,7 @@ the other, and the first by name goes on.
 import asyncio
 import base64
 import math
-from typing import Optional, Sequence
+from collections.abc import Sequence
 
 from sundog import runtime
 from sundog._cautions import stopping_groups
@@ -46,7 +46,7 @@ async def report_survivor(call: ClientCall) -> Answer:
     return {"ok": True, "survivor": base64.b64encode(packed).decode(), "forcing": call.daemon.running_forces > 0}
 
 
-async def force_quorum(call: ClientCall, dry_run: bool, lost: Optional[list[str]], by: str) -> Answer:
+async def force_quorum(call: ClientCall, dry_run: bool, lost: list[str] | None, by: str) -> Answer:
     daemon = call.daemon
     if daemon.node.leader is not None:
         return _decide(call, [], dry_run, lost, by)
@@ -62,7 +62,7 @@ async def force_quorum(call: ClientCall, dry_run: bool, lost: Optional[list[str]
         daemon.running_forces -= not dry_run
 
 
-def _decide(call: ClientCall, others: list[Survivor], dry_run: bool, lost: Optional[list[str]], by: str) -> Answer:
+def _decide(call: ClientCall, others: list[Survivor], dry_run: bool, lost: list[str] | None, by: str) -> Answer:
     """Nothing is awaited here, so this node's report still holds when the ledger is stored."""
     daemon = call.daemon
     survivors = [daemon.node.build_survivor_report(daemon.loop.time()), *others]
@@ -111,7 +111,7 @@ async def _find_present(daemon: Daemon) -> list[str]:
     return [node for node, reply in first.items() if reply.get("older") or not reply.get("unreachable")]
 
 
-async def _query_survivors(daemon: Daemon, present: list[str]) -> Optional[list[Survivor]]:
+async def _query_survivors(daemon: Daemon, present: list[str]) -> list[Survivor] | None:
     """Return the reports of these nodes, or None if one of them is to force quorum instead.
 
     This is their second query, because the first reports become outdated while the queries to the lost nodes time out.

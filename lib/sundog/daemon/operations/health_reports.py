@@ -1,6 +1,6 @@
 """Operations that deliver evidence for the health model, from monitord and from other nodes."""
 
-from typing import Mapping
+from collections.abc import Mapping
 
 from sundog.core.member.reachability import Contacts
 from sundog.daemon.operations import Answer, ClientCall

@@ -2,8 +2,8 @@
 
 import asyncio
 import os
+from collections.abc import Mapping
 from dataclasses import asdict, replace
-from typing import Mapping
 
 from sundog import runtime
 from sundog.control.operation_table import BadRequest

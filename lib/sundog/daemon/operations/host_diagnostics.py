@@ -41,7 +41,7 @@ async def _get_usage(call: ClientCall, here: bool) -> Answer:
     async def measure() -> Answer:
         try:
             return {daemon.name: await asyncio.wait_for(in_thread(daemon.loop, _read_usage), _USAGE_TIMEOUT_S)}
-        except (asyncio.TimeoutError, OSError, SundogError):
+        except (TimeoutError, OSError, SundogError):
             return {}
 
     others = daemon.peers.ask_all(

@@ -3,8 +3,8 @@
 import asyncio
 import contextlib
 import glob
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from functools import partial
-from typing import Collection, Iterable, Iterator, Sequence
 
 from sundog import runtime
 from sundog._interfaces.resource_type import load_type_or_defaults

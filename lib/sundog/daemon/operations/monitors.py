@@ -6,8 +6,9 @@ A host monitor has "" as its group.
 import asyncio
 import math
 import os
+from collections.abc import Awaitable, Iterable, Sequence
 from dataclasses import replace
-from typing import Any, Awaitable, Iterable, Sequence
+from typing import Any
 
 from sundog.config.fields import quoted
 from sundog.config.model import Monitor

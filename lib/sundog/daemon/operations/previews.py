@@ -1,8 +1,8 @@
 """Operations that predict an outcome and change nothing: preview, preflight, rehearse."""
 
 import asyncio
+from collections.abc import Sequence
 from dataclasses import replace
-from typing import Sequence
 
 from sundog.config.model import Group
 from sundog.control.operation_table import BadRequest

@@ -2,7 +2,6 @@
 
 import asyncio
 from functools import partial
-from typing import Optional
 
 from sundog import runtime
 from sundog.config.fields import quoted
@@ -316,7 +315,7 @@ async def stream_duties(call: ClientCall) -> None:
     """Send the replication service its duties, now and at every change."""
     bridge = call.daemon.replication.bridge
     changed = asyncio.Event()
-    sent: Optional[DutyList] = None
+    sent: DutyList | None = None
     with bridge.subscribe(changed):
         while True:
             changed.clear()

@@ -1,8 +1,9 @@
 """Operations on single resources: list their states as their owners see them, and restart one for an operator."""
 
 import asyncio
+from collections.abc import Mapping
 from dataclasses import replace
-from typing import Any, Mapping, Optional
+from typing import Any
 
 from sundog.config.fields import quoted
 from sundog.config.model import Group
@@ -57,7 +58,7 @@ async def list_resources(call: ClientCall, group: str) -> Answer:
     return {"ok": True, "resources": rows, "unreached": unreached}
 
 
-def _resource_rows(daemon: Daemon, group: Group, owner: Optional[str], group_status: Mapping[str, Any]) -> list[Answer]:
+def _resource_rows(daemon: Daemon, group: Group, owner: str | None, group_status: Mapping[str, Any]) -> list[Answer]:
     """Return a row for each resource of the group, from its owner's status.
 
     That is empty if the owner did not respond.

@@ -2,7 +2,7 @@
 
 import json
 import time
-from typing import Any, Optional
+from typing import Any
 
 from sundog.control.operation_table import BadRequest
 from sundog.daemon.operations import Answer, ClientCall, one_line
@@ -25,9 +25,7 @@ async def remove_secret(call: ClientCall, name: str, force: bool, dry_run: bool,
     return await _change_secret(call, name, None, force, dry_run, by)
 
 
-async def _change_secret(
-    call: ClientCall, name: str, value: Optional[str], force: bool, dry_run: bool, by: str
-) -> Answer:
+async def _change_secret(call: ClientCall, name: str, value: str | None, force: bool, dry_run: bool, by: str) -> Answer:
     daemon = call.daemon
     secrets = call.daemon.secret_replicator
     name = validation.parse_name(name)
@@ -94,7 +92,7 @@ async def list_secrets(call: ClientCall) -> Answer:
     return {"ok": True, "secrets": rows, "unreached": unreached}
 
 
-def _state_on_node(node_states: Optional[States], name: str, newest: SecretVersion) -> str:
+def _state_on_node(node_states: States | None, name: str, newest: SecretVersion) -> str:
     if node_states is None:
         return UNKNOWN
     version, state = node_states.get(name, (newest, MISSING))

@@ -4,7 +4,6 @@ A request waits for a change, so the coordinator does this work only while someb
 """
 
 import asyncio
-from typing import Optional
 
 from sundog.control.operation_table import MAX_SILENCE_WAIT_S, BadRequest
 from sundog.daemon.components import Daemon
@@ -42,7 +41,7 @@ async def _await_change(daemon: Daemon, digest: str, wait_s: int, here: bool) ->
         await asyncio.sleep(_POLL_S)
 
 
-async def _ask_leader(daemon: Daemon, leader: str, digest: str, wait_s: int) -> Optional[Answer]:
+async def _ask_leader(daemon: Daemon, leader: str, digest: str, wait_s: int) -> Answer | None:
     """Return the leader's reply, or None as soon as it no longer leads. Raises SundogError."""
     request = {"op": "silent-nodes", "digest": digest, "wait_s": wait_s, "here": True}
     reply = asyncio.ensure_future(daemon.peers.ask(leader, request, wait_s + _FORWARDING_MARGIN_S))

@@ -2,8 +2,8 @@
 
 import asyncio
 import base64
+from collections.abc import Collection
 from contextlib import suppress
-from typing import Collection, Optional
 
 from sundog import polling
 from sundog.config.model import Resource
@@ -148,7 +148,7 @@ def _list_silent_devices(daemon: Daemon, survivors: Collection[str], reports: Co
     ]
 
 
-def _find_decision(daemon: Daemon, site: str, takeover: str) -> Optional[Abandonment]:
+def _find_decision(daemon: Daemon, site: str, takeover: str) -> Abandonment | None:
     """Return the abandonment of this takeover or, without an ID, one after which the sites are still apart."""
     ledger = daemon.node.ledger
     for abandonment in reversed(daemon.node.former.abandoned):

@@ -3,8 +3,8 @@
 import asyncio
 import json
 import math
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
-from typing import Collection, Mapping, Optional, Sequence
 
 from sundog import polling, runtime
 from sundog.config.fields import quoted
@@ -297,7 +297,7 @@ def _describe_steps(daemon: Daemon, steps: Sequence[SiteStep], replies: Mapping[
     ]
 
 
-def _describe_loss(daemon: Daemon, step: SiteStep, report: Answer) -> Optional[SiteLoss]:
+def _describe_loss(daemon: Daemon, step: SiteStep, report: Answer) -> SiteLoss | None:
     """The source may have been writing until now. A round that arrived before its time shows that clocks differ."""
     record = daemon.node.ledger.groups.get(step.group, NEW_ENTRY).replica
     if step.loses_after is None or record is None:

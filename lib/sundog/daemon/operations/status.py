@@ -1,8 +1,9 @@
 """Operations that show the state of the cluster and change nothing."""
 
 import json
+from collections.abc import Mapping
 from contextlib import nullcontext
-from typing import Any, Mapping, Optional
+from typing import Any
 
 from sundog.control.replies.status import ClusterStatus
 from sundog.daemon._clients.log_follower_buffer import LogBacklog
@@ -32,7 +33,7 @@ async def get_standbys(call: ClientCall) -> Answer:
 
 async def watch_status(call: SharedCall) -> None:
     """Send the status now, and again at every change other than the passing of time."""
-    last: Optional[str] = None
+    last: str | None = None
     with call.control.register_watcher(call) as changed:
         while True:
             await call.control.wait_for_status_turn()

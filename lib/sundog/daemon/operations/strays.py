@@ -1,6 +1,6 @@
 """Operations by which coordinators ask each other about strays (daemon/strays/)."""
 
-from typing import Sequence
+from collections.abc import Sequence
 
 from sundog.daemon.operations import Answer, ClientCall
 

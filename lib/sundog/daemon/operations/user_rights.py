@@ -1,6 +1,6 @@
 """Operations that show and change the rights of users."""
 
-from typing import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 
 from sundog import platforms, polling
 from sundog.control.operation_table import BadRequest

@@ -2,7 +2,7 @@
 
 import asyncio
 import os
-from typing import Callable, Optional
+from collections.abc import Callable
 
 from sundog import platforms, runtime
 from sundog.failfast import sockets
@@ -43,29 +43,29 @@ class DeadlineKeeper:
         self.peer = peer
         self.log = log
         self.expire = expire
-        self.at: Optional[float] = None
-        self.inherited: Optional[float] = None  # an earlier run's deadline, until this run replaces it
+        self.at: float | None = None
+        self.inherited: float | None = None  # an earlier run's deadline, until this run replaces it
         self.acknowledged = False
         self.on_other_reply = on_other_reply
         self._condemned = False
-        self._is_final: Optional[bool] = None  # failfast's reply to a final deadline
+        self._is_final: bool | None = None  # failfast's reply to a final deadline
         self._id = first_id
         self._silent = False
-        self._unanswered_since: Optional[float] = None
+        self._unanswered_since: float | None = None
         self._is_listening = False
-        self._retry: Optional[asyncio.TimerHandle] = None
-        self._waiting: list["asyncio.Future[bool]"] = []
+        self._retry: asyncio.TimerHandle | None = None
+        self._waiting: list[asyncio.Future[bool]] = []
         self._sock, _ = sockets.bind_privately(own, runtime.current().create_socket)
         sockets.remove_if_exists(own)  # an earlier release bound the socket there
         sockets.hide_legacy_socket(peer)
         self._requested = MappedDeadline(os.path.join(os.path.dirname(peer), "deadline"), REQUESTED)
 
     @property
-    def enforced_at(self) -> Optional[float]:
+    def enforced_at(self) -> float | None:
         """The deadline of the lease, whichever run of the coordinator has set it."""
         return self.inherited if self.at is None else self.at
 
-    def set(self, at: Optional[float]) -> None:
+    def set(self, at: float | None) -> None:
         """Move the deadline (seconds on the loop's clock), or disarm it with None.
 
         After `condemn` the deadline no longer moves.
@@ -128,11 +128,11 @@ class DeadlineKeeper:
         if self.acknowledged:
             return True
         self._listen()
-        answer: "asyncio.Future[bool]" = self.loop.create_future()
+        answer: asyncio.Future[bool] = self.loop.create_future()
         self._waiting.append(answer)
         try:
             return await asyncio.wait_for(answer, wait_s)
-        except asyncio.TimeoutError:
+        except TimeoutError:
             return self.acknowledged
         finally:
             self._waiting = [waiter for waiter in self._waiting if waiter is not answer]

@@ -5,7 +5,7 @@ earlier failfast refuses these messages but still holds the lease deadline; that
 """
 
 import asyncio
-from typing import Callable, Optional
+from collections.abc import Callable
 
 from sundog import platforms
 from sundog._cautions import after_drain
@@ -19,7 +19,7 @@ FAILFAST_TIMEOUT_S = 10.0
 LogFunction = Callable[[str, str, str], None]  # code, severity, text
 
 
-def encode_watchdog(watchdog: Optional[Watchdog], node: str) -> str:
+def encode_watchdog(watchdog: Watchdog | None, node: str) -> str:
     if watchdog is None:
         return "off"
     return "\0".join(
@@ -38,16 +38,16 @@ class FailfastSettings:
         self._send = send
         self.log = log
         self.state: dict[str, str] = {}  # the state that failfast last reported
-        self.replied_at: Optional[float] = None  # when failfast last replied
-        self.shutdown_deadline: Optional[float] = None
+        self.replied_at: float | None = None  # when failfast last replied
+        self.shutdown_deadline: float | None = None
         self._wanted: dict[str, str] = {"expiry": Protection().expiry, "watchdog": "off", "stop": "none"}
         self._acknowledged: dict[str, str] = {}  # the acknowledged settings
         self._pending: dict[str, tuple[str, str]] = {}  # id -> verb, value
         self._is_old_version = False
         self._count = 0
         self._started_at = loop.time()
-        self._timer: Optional[asyncio.TimerHandle] = None
-        self._changed: "list[asyncio.Future[None]]" = []
+        self._timer: asyncio.TimerHandle | None = None
+        self._changed: list[asyncio.Future[None]] = []
 
     def is_silent(self) -> bool:
         return self.loop.time() - (self.replied_at or self._started_at) > FAILFAST_TIMEOUT_S
@@ -65,7 +65,7 @@ class FailfastSettings:
     def halt_at_expiry(self) -> None:
         self._set("expiry", "halt")
 
-    def set_shutdown_deadline(self, at: Optional[float]) -> None:
+    def set_shutdown_deadline(self, at: float | None) -> None:
         """Set the deadline of this node's shutdown. None means that the shutdown has finished."""
         self.shutdown_deadline = at
         self._set("stop", "none" if at is None else f"{at:.6f}")
@@ -74,7 +74,7 @@ class FailfastSettings:
         """Return whether failfast acknowledges all settings within `wait_s`."""
         until = self.loop.time() + wait_s
         while self._acknowledged != self._wanted and self.loop.time() < until:
-            changed: "asyncio.Future[None]" = self.loop.create_future()
+            changed: asyncio.Future[None] = self.loop.create_future()
             self._changed.append(changed)
             await asyncio.wait({changed}, timeout=min(0.1, until - self.loop.time()))
             if not changed.done():

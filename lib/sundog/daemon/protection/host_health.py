@@ -5,7 +5,7 @@ active groups gets no new ones.
 """
 
 import asyncio
-from typing import Callable, Optional
+from collections.abc import Callable
 
 from sundog.config.model import Probe, Protection
 from sundog.daemon.protection.host_probes import (
@@ -127,7 +127,7 @@ class HostHealth:
             next_at = began_at + interval_s if self.problems[name].text else next_aligned(began_at, interval_s)
             await asyncio.sleep(max(0.0, next_at - self.loop.time()))
 
-    def _handle_result(self, name: str, began_at: float, error: Optional[str]) -> None:
+    def _handle_result(self, name: str, began_at: float, error: str | None) -> None:
         problem = self.problems[name]
         spec = self._spec(name)
         changed = problem.record_result(

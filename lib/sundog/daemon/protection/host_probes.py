@@ -9,7 +9,7 @@ import errno
 import mmap
 import os
 import queue
-from typing import Callable, Optional
+from collections.abc import Callable
 
 from sundog import platforms, runtime
 from sundog.messages import msg, strerror
@@ -82,12 +82,12 @@ class ProbeThread:
     def __init__(self, loop: asyncio.AbstractEventLoop, name: str, check: Check) -> None:
         self._loop = loop
         self._check = check
-        self._requests: "queue.SimpleQueue[Optional[asyncio.Future[str]]]" = runtime.current().create_queue()
-        self._running: "Optional[asyncio.Future[str]]" = None
+        self._requests: queue.SimpleQueue[asyncio.Future[str] | None] = runtime.current().create_queue()
+        self._running: asyncio.Future[str] | None = None
         # A daemon thread, so that a thread that hangs on a disk cannot keep the process from exiting.
         runtime.current().start_thread(self._work, name)
 
-    async def run_check(self, wait_s: float) -> Optional[str]:
+    async def run_check(self, wait_s: float) -> str | None:
         """Return the result of the check, or None if it is still running after `wait_s`."""
         if self._running is None:
             self._running = self._loop.create_future()

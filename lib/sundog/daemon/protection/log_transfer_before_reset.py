@@ -8,7 +8,8 @@ import asyncio
 import json
 import os
 import zlib
-from typing import Any, Callable, Optional
+from collections.abc import Callable
+from typing import Any
 
 from sundog.daemon.tasks import sleep_aligned
 from sundog.incident.entry_messages import as_message, is_from_earlier_release, pack_entry, unpack_entry
@@ -63,7 +64,7 @@ class FinalLog:
 
         return announced
 
-    async def watch(self, deadline: Callable[[], Optional[float]]) -> None:
+    async def watch(self, deadline: Callable[[], float | None]) -> None:
         """Announce a deadline that is about to pass. Runs until the daemon ends."""
         try:
             while True:

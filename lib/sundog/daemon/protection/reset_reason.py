@@ -12,9 +12,9 @@ A reset discards everything that is not synced, including the journal's last lin
 import asyncio
 import json
 import os
+from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
-from typing import Callable, Optional
 
 from sundog.atomic_files import write_atomically
 from sundog.config.model import Cluster
@@ -54,7 +54,7 @@ class ResetReasonRecorder:
         cluster = self._cluster()
         self._deadline.reset_within(host_speed.scale(WRITE_TIMEOUT_S) if cluster.single else cluster.timing.beat_s)
 
-    async def run(self, log: Callable[..., None], shutdown_deadline: Callable[[], Optional[float]]) -> None:
+    async def run(self, log: Callable[..., None], shutdown_deadline: Callable[[], float | None]) -> None:
         """Report the reset that ended the previous boot. Then watch the deadlines, until the daemon ends."""
         await self._report_previous(log)
         saved = ""

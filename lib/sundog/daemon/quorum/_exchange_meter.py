@@ -6,7 +6,7 @@ better than the limit, or has met the limit for a long time.
 """
 
 from collections import deque
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog.health.evidence import SlowDisk
 
@@ -50,7 +50,7 @@ class ExchangeMeter:
         self._failed_percent = 0
 
     @property
-    def median_s(self) -> Optional[float]:
+    def median_s(self) -> float | None:
         """The median time of an exchange in the last period, or None before the first one has ended."""
         return self._periods[-1].median_s if self._periods else None
 
@@ -70,7 +70,7 @@ class ExchangeMeter:
             self._durations_s = []
             self._failures = 0
 
-    def judge(self, limit_s: float) -> Optional[SlowDisk]:
+    def judge(self, limit_s: float) -> SlowDisk | None:
         """Update the finding from the periods that have ended. Return it, or None if the device is good enough."""
         periods = list(self._periods)
         if len(periods) >= _DECIDING_PERIODS:

@@ -2,12 +2,11 @@
 
 import json
 import os
-from typing import Optional
 
 from sundog.core.vote._leader_contacts import LeaderContacts, Sighting
 
 
-def load_contacts(path: str) -> Optional[LeaderContacts]:
+def load_contacts(path: str) -> LeaderContacts | None:
     """Return the record that an earlier run has left, or None if there is no valid one."""
     try:
         with open(path, "rb") as file:
@@ -23,9 +22,9 @@ class ContactsFile:
 
     def __init__(self, path: str) -> None:
         self._path = path
-        self._saved: Optional[LeaderContacts] = None
+        self._saved: LeaderContacts | None = None
 
-    def save(self, contacts: Optional[LeaderContacts]) -> None:
+    def save(self, contacts: LeaderContacts | None) -> None:
         """Save the record, or else remove the outdated one. Raises OSError if neither is possible."""
         if contacts == self._saved:
             return

@@ -9,7 +9,7 @@ from an older copy. A lost file shows in the store ID, but a restored one may no
 warning whenever a vote of the other half could have been set aside.
 """
 
-from typing import Collection, Optional, Sequence
+from collections.abc import Collection, Sequence
 
 from sundog.config._dispensable_votes import list_dispensable
 from sundog.config.model import Cluster
@@ -22,7 +22,7 @@ from sundog.core.vote import voters
 
 def find_second_quorum(
     cluster: Cluster, ledger: Ledger, survivors: Sequence[Survivor], lost: Collection[str]
-) -> Optional[SecondQuorum]:
+) -> SecondQuorum | None:
     """Return the voters of the lost side and why they may suffice, or None. `ledger` is the survivors' newest."""
     if not lost:
         return None
@@ -40,7 +40,7 @@ def find_second_quorum(
     return {"nodes": sorted(nodes or lost), "devices": sorted(devices), "cause": cause}
 
 
-def _find_cause(cluster: Cluster, ledger: Ledger, survivors: Sequence[Survivor], side: set[str]) -> Optional[str]:
+def _find_cause(cluster: Cluster, ledger: Ledger, survivors: Sequence[Survivor], side: set[str]) -> str | None:
     """Return the code of the reason why these voters may be a quorum, or None if there is no such reason."""
     configured = voters.configured_set(cluster)
     # One set is enough: a change of voters may have been completed or undone without the survivors.

@@ -5,9 +5,10 @@ A ledger before format 5 has no locations, so a file keeps them across a restart
 
 import dataclasses
 import json
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from pathlib import Path
-from typing import Any, Iterable, Mapping
+from typing import Any
 
 from sundog.atomic_files import write_atomically
 from sundog.config.model import Cluster, DiskHolder, PassiveHolder, WitnessHolder, ZooKeeperHolder

@@ -11,7 +11,7 @@ an older one (paxos.merge_blocks), unless it is from an abandoned takeover.
 
 import asyncio
 import queue
-from typing import Callable, Optional
+from collections.abc import Callable
 
 from sundog import runtime
 from sundog.core.messages.effects import WriteDisk
@@ -26,7 +26,7 @@ from sundog.quorum.device import QuorumDeviceClient, QuorumDeviceRefused
 
 ResultCallback = Callable[[DiskReplied], None]
 LogFunction = Callable[[str, str, str], None]  # code, severity, text
-ExchangeOutcome = tuple[Optional[tuple[Block, ...]], Optional[SundogError]]
+ExchangeOutcome = tuple[tuple[Block, ...] | None, SundogError | None]
 
 _TITLES = {"disk": msg("quorum disk"), "witness": msg("witness"), "zookeeper": msg("ZooKeeper ensemble")}
 
@@ -60,14 +60,14 @@ class QuorumDeviceWorker:
         self.on_result = answer
         self.log = tell
         self.meter = ExchangeMeter()
-        self._own_block: Optional[Block] = None  # this node's block, as the device has it
+        self._own_block: Block | None = None  # this node's block, as the device has it
         self._has_read = False
-        self._orders: "queue.SimpleQueue[Optional[WriteDisk]]" = runtime.current().create_queue()
-        self._running: Optional[WriteDisk] = None  # the write that the thread is working on
+        self._orders: queue.SimpleQueue[WriteDisk | None] = runtime.current().create_queue()
+        self._running: WriteDisk | None = None  # the write that the thread is working on
         self._timed_out = False  # the running write has already been reported as failed
-        self._timer: Optional[asyncio.TimerHandle] = None
-        self._next: Optional[WriteDisk] = None
-        self.last_error: Optional[SundogError] = None  # of the last exchange
+        self._timer: asyncio.TimerHandle | None = None
+        self._next: WriteDisk | None = None
+        self.last_error: SundogError | None = None  # of the last exchange
         self._store_id = ""
         self._closed = False
         self._thread = runtime.current().start_thread(self._work, f"{kind}-{holder}")
@@ -118,7 +118,7 @@ class QuorumDeviceWorker:
         self.client.close()
         self.duplicates.forget(self.device)
 
-    def _exchange(self, block: Optional[Block], replaces: bool) -> tuple[Block, ...]:
+    def _exchange(self, block: Block | None, replaces: bool) -> tuple[Block, ...]:
         blocks: tuple[Block, ...] = ()
         if block is None or not self._has_read:
             blocks = self._remember_own_block(self.client.exchange(None))
@@ -184,7 +184,7 @@ class QuorumDeviceWorker:
     def _report_failure(self, order: WriteDisk, reason: str) -> None:
         self.on_result(DiskReplied(self.device, order.request, None, reason))
 
-    def _log_state_change(self, error: Optional[SundogError]) -> None:
+    def _log_state_change(self, error: SundogError | None) -> None:
         message = str(error or "")
         code = "DISK" if self.kind == "disk" else "HOLDER"
         if message and message != str(self.last_error or ""):

@@ -6,8 +6,8 @@ acknowledged with an older one. So only the worker of the first name may use the
 """
 
 import threading
+from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import Iterator
 
 from sundog.daemon.quorum.device_locations_file import QuorumDeviceRegistry
 from sundog.messages import msg

@@ -6,7 +6,7 @@ Times are seconds on the loop's clock. Memory use is bounded: a few rounds, and 
 
 import asyncio
 import ipaddress
-from typing import Callable, Iterable, Mapping, Optional
+from collections.abc import Callable, Iterable, Mapping
 
 from sundog.config.fields import Cidr
 from sundog.config.model import Cluster, PingArbiter
@@ -47,7 +47,7 @@ class Pinger:
         log: LogFunction,
         silent: Callable[[], bool],
         here: Callable[[], Iterable[str]],
-        locate: Optional[Callable[[], Optional[PingArbiter]]] = None,
+        locate: Callable[[], PingArbiter | None] | None = None,
     ) -> None:
         self._locate = locate or (lambda: self.cluster.arbiter)
         self.loop = loop
@@ -56,11 +56,11 @@ class Pinger:
         self._silent = silent
         self._here = here
         self.replied_at: dict[str, float] = {}  # by address: time of its last reply
-        self.reached_at: Optional[float] = None  # the newest round that reached enough targets
+        self.reached_at: float | None = None  # the newest round that reached enough targets
         self._echo = EchoSockets(loop, self._handle_reply)
         self._sequence = 0
         self._rounds: dict[int, tuple[float, set[str]]] = {}  # by sequence: start time, and the targets that replied
-        self._timer: Optional[asyncio.TimerHandle] = None
+        self._timer: asyncio.TimerHandle | None = None
         self._since = loop.time()
         self._lost = False
         self._last_error = ""

@@ -1,9 +1,9 @@
 """Manages the workers of the quorum devices that this node writes to."""
 
 import asyncio
+from collections.abc import Callable, Collection
 from dataclasses import replace
 from functools import partial
-from typing import Callable, Collection, Optional
 
 from sundog.config.model import Cluster, PassiveHolder, Timing, WitnessHolder, ZooKeeperHolder
 from sundog.core.ledger.ledger import Ledger
@@ -47,9 +47,9 @@ class _DeferredClient(QuorumDeviceClient):
 
     def __init__(self, create: Callable[[], QuorumDeviceClient]) -> None:
         self._create = create
-        self._client: Optional[QuorumDeviceClient] = None
+        self._client: QuorumDeviceClient | None = None
 
-    def exchange(self, block: Optional[Block]) -> tuple[Block, ...]:
+    def exchange(self, block: Block | None) -> tuple[Block, ...]:
         self._client = self._client or self._create()
         blocks = self._client.exchange(block)
         self.store_id = self._client.store_id

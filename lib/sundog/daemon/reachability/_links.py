@@ -4,8 +4,9 @@ Nodes compare a link under a name from the configuration, because their interfac
 or the datalink that a zone or VNIC names. Only links with recent gaps are listed. One more entry stands for all others.
 """
 
+from collections.abc import Callable, Mapping
 from math import inf
-from typing import Callable, Mapping, NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog.config.fields import Cidr
 from sundog.config.model import Cluster, Resource
@@ -40,7 +41,7 @@ class LinkTracker:
     def __init__(self, daemon: Coordinator, list_links_down: ListLinksDown) -> None:
         self._daemon = daemon
         self._list_links_down = list_links_down
-        self._cluster: Optional[Cluster] = None
+        self._cluster: Cluster | None = None
         self._resources: dict[Key, Resource] = {}
         self._subnets: dict[Key, str] = {}  # of the addresses among them
         self._vnics: set[str] = set()

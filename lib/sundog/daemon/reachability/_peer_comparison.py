@@ -5,7 +5,7 @@ has lost. One node is asked at a time, so the traffic does not grow with the clu
 """
 
 import asyncio
-from typing import Iterator
+from collections.abc import Iterator
 
 from sundog.config.sections.heartbeat_links import lan_endpoints
 from sundog.core.group.readiness import WARNING, Finding

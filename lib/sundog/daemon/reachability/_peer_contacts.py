@@ -1,6 +1,6 @@
 """Collects the contacts of the other nodes, by requests, or in a pair from the notes on its quorum device."""
 
-from typing import Callable
+from collections.abc import Callable
 
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.member._gaps import WINDOW_S

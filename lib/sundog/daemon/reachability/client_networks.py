@@ -1,8 +1,9 @@
 """Derives the networks of a node's groups, and its neighbours in each, from the configuration and the routes. Pure."""
 
 import contextlib
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from ipaddress import IPv4Network, IPv6Network, ip_address, ip_interface, ip_network
-from typing import Iterable, Iterator, Mapping, NamedTuple, Sequence, Union
+from typing import NamedTuple
 
 from sundog.config.fields import Cidr
 from sundog.config.model import Cluster, Group, Resource, WitnessHolder
@@ -10,7 +11,7 @@ from sundog.config.sections.heartbeat_links import lan_endpoints
 from sundog.config.zone_config_field import ZoneDescription
 from sundog.platforms.addresses import NextHop
 
-Subnet = Union[IPv4Network, IPv6Network]
+Subnet = IPv4Network | IPv6Network
 #: Only the first nodes of a network are pinged, so that a node's traffic does not grow with the cluster.
 _MAX_PINGED_NODES = 4
 

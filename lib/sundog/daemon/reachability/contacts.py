@@ -8,8 +8,8 @@ which the host has had a route (routes.py). Times are on the loop's clock.
 import asyncio
 import contextlib
 from collections import deque
+from collections.abc import Mapping
 from functools import partial
-from typing import Mapping, Optional
 
 from sundog.atomic_files import write_atomically
 from sundog.core.member.membership import NEVER
@@ -53,7 +53,7 @@ class ContactTracker:
         with contextlib.suppress(OSError, ValueError), open(path, encoding="ascii") as file:
             self._saved = set(file.read().splitlines())
         self._responders = set(self._saved)
-        self.socket_error: Optional[OSError] = None
+        self.socket_error: OSError | None = None
 
     def close(self) -> None:
         self._echo.close()
@@ -129,7 +129,7 @@ class ContactTracker:
         if not targets:
             self._daemon.submit(NeighboursPinged(has_answer=False))
 
-    def find_heard_node(self, subnet: str, network: ClientNetwork) -> Optional[Neighbour]:
+    def find_heard_node(self, subnet: str, network: ClientNetwork) -> Neighbour | None:
         """Return a node whose heartbeats arrive, although it has stopped answering pings when all neighbours did."""
         neighbours = {_key(subnet, neighbour): neighbour for neighbour in network.neighbours}
         pinged = [key for key in neighbours if key in self._replies and key in self._responders]

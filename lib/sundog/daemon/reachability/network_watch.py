@@ -8,7 +8,8 @@ misses its own.
 import asyncio
 import contextlib
 import os
-from typing import Callable, Mapping, NamedTuple, Optional, Protocol
+from collections.abc import Callable, Mapping
+from typing import NamedTuple, Protocol
 
 from sundog.config.model import Cluster
 from sundog.core.group.readiness import Finding
@@ -63,7 +64,7 @@ class NetworkWatchContext(Coordinator, Protocol):
 
 class _Finding(NamedTuple):
     users: list[Key]
-    fault: Optional[NetworkFault]  # None between two gaps
+    fault: NetworkFault | None  # None between two gaps
     better_nodes: tuple[str, ...]
 
 
@@ -87,7 +88,7 @@ class NetworkWatch:
         self.routes = RouteTracker(daemon, self._tracker)
         self._hops: list[NextHop] = []
         self._routes_read_at = NEVER
-        self._networks_of: Optional[Cluster] = None  # the configuration from which they were derived
+        self._networks_of: Cluster | None = None  # the configuration from which they were derived
         self._links = LinkTracker(daemon, list_links_down)
         self._link_alarm = Alarm(daemon.loop)
         self._links_read_at = NEVER

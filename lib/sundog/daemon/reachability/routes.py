@@ -6,7 +6,8 @@ The file of responders remembers such a route, because one that was added withou
 Times are on the loop's clock.
 """
 
-from typing import Mapping, NamedTuple, Optional
+from collections.abc import Mapping
+from typing import NamedTuple
 
 from sundog.config.model import Resource
 from sundog.config.script_files import CLUSTERPRO
@@ -86,7 +87,7 @@ class RouteTracker:
 
     def judge(
         self, subnet: str, missing_s: float, others: Mapping[str, Contacts], was_cut_off: bool
-    ) -> Optional[NetworkLoss]:
+    ) -> NetworkLoss | None:
         """Compare a missing route with the `list_routes` of other nodes. Return None unless this node is cut off.
 
         A router that both nodes use is left to the comparison of their pings.

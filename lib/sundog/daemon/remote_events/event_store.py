@@ -9,7 +9,7 @@ import hashlib
 import json
 import os
 from functools import partial
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog import runtime
 from sundog.atomic_files import write_atomically
@@ -54,7 +54,7 @@ class EventStore:
     def all(self) -> list[EventRecord]:
         return sorted(self._records.values(), key=lambda record: record.time)
 
-    def find(self, record: EventRecord) -> Optional[EventRecord]:
+    def find(self, record: EventRecord) -> EventRecord | None:
         """Return the stored record of the same event and group, if there is one."""
         return self._records.get(record.key)
 

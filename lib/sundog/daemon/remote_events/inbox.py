@@ -7,7 +7,7 @@ that a crash interrupts is reported and not repeated.
 import asyncio
 from collections import defaultdict
 from functools import partial
-from typing import Optional, Protocol
+from typing import Protocol
 
 from sundog import runtime
 from sundog.config.model import Reaction
@@ -114,14 +114,14 @@ class EventInbox:
             await self._replicate(ended)
             return result
 
-    def _reaction(self, link: str, event: str) -> Optional[Reaction]:
+    def _reaction(self, link: str, event: str) -> Reaction | None:
         remote = self._daemon.cluster.cluster_links.get(link)
         return remote.receive.get(event) if remote else None
 
     def _entry(self, group: str) -> GroupEntry:
         return self._daemon.node.ledger.groups.get(group, GroupEntry())
 
-    def _responsible_node(self, group: str) -> Optional[str]:
+    def _responsible_node(self, group: str) -> str | None:
         """Return the group's owner, or the leader if the group is offline."""
         entry = self._entry(group)
         return self._daemon.node.leader if entry.state == OFFLINE else entry.owner
@@ -147,7 +147,7 @@ class EventInbox:
             raise SundogError(msg("a resource of group {group} is restarting", group=group))
         return reaction
 
-    async def _find_on_peers(self, record: EventRecord) -> Optional[EventRecord]:
+    async def _find_on_peers(self, record: EventRecord) -> EventRecord | None:
         """Return another member's record of the event, or None if no member has one.
 
         Raises SundogError if none was found and a member does not reply, because that member may have carried the event

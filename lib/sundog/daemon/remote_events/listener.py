@@ -2,7 +2,7 @@
 
 import asyncio
 import errno
-from typing import Awaitable, Callable, Optional
+from collections.abc import Awaitable, Callable
 
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.remote_events import protocol
@@ -16,7 +16,7 @@ MAX_CONNECTIONS = 64
 _MAX_WARNINGS = 16
 
 #: An address and a port. The address None stands for all addresses of the host.
-ListenAddress = tuple[Optional[str], int]
+ListenAddress = tuple[str | None, int]
 
 
 class EventListener:
@@ -92,7 +92,7 @@ class EventListener:
             writer.write(protocol.sign_message(key, line, result._asdict()))
         except SundogError as error:
             self._warn_once(msg("an event from {address} is refused: {error}", address=address, error=error))
-        except (OSError, ValueError, asyncio.TimeoutError):
+        except (TimeoutError, OSError, ValueError):
             pass  # A port scan or a broken connection; a sender tries again.
         finally:
             writer.close()

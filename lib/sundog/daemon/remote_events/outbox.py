@@ -5,7 +5,7 @@ loses no event. The receiver recognises the duplicates.
 """
 
 import asyncio
-from typing import Iterator, Mapping, Optional
+from collections.abc import Iterator, Mapping
 
 from sundog import runtime
 from sundog.config.model import ClusterLink
@@ -102,7 +102,7 @@ class EventOutbox:
             self._daemon.log("EVENT-FAILED", "error", message)
         return True
 
-    async def _deliver(self, record: EventRecord, link: Optional[ClusterLink]) -> EventResult:
+    async def _deliver(self, record: EventRecord, link: ClusterLink | None) -> EventResult:
         if link is None or not link.addresses:
             return EventResult(FAILED, msg("the link was removed from the configuration"))
         if runtime.current().time() - record.time > GIVE_UP_AFTER_S:

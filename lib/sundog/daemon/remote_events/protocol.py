@@ -9,7 +9,8 @@ import asyncio
 import hmac
 import os
 import re
-from typing import Any, Mapping, NamedTuple
+from collections.abc import Mapping
+from typing import Any, NamedTuple
 
 from sundog import runtime
 from sundog.errors import SundogError
@@ -99,7 +100,7 @@ async def send_event(address: str, port: int, key: bytes, event: RemoteEvent) ->
                 )
             )
         body = restore(_parse_body(reply))
-    except (OSError, ValueError, asyncio.TimeoutError) as error:
+    except (TimeoutError, OSError, ValueError) as error:
         reason = (
             strerror(OSError(error.errno, os.strerror(error.errno)))
             if isinstance(error, OSError) and error.errno

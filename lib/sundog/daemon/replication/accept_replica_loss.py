@@ -1,7 +1,7 @@
 """Finds the copy on which `--accept-loss` starts a replicated group, and bounds what that start loses."""
 
 import math
-from typing import Mapping, Optional, Sequence
+from collections.abc import Mapping, Sequence
 
 from sundog import runtime
 from sundog.config.model import Group
@@ -21,7 +21,7 @@ from sundog.replication.duties import CopyReport, CopyState
 
 async def find_loss(
     replication: ReplicationComponent, group: Group, entry: GroupEntry, node: str
-) -> tuple[str, Optional[ReplicaLoss]]:
+) -> tuple[str, ReplicaLoss | None]:
     """Return the node on which the offline or unhealthy group should start, and the loss. Raises NotPermitted.
 
     `node` is the operator's choice, or "". It is returned unchanged, without a loss, if no consent is needed.
@@ -115,7 +115,7 @@ def without_manual_standbys(group: Group, entry: GroupEntry, copies: Mapping[str
     return automatic
 
 
-def choose_copy(group: str, record: ReplicaRecord, copies: Mapping[str, CopyReport], is_named: bool) -> Optional[str]:
+def choose_copy(group: str, record: ReplicaRecord, copies: Mapping[str, CopyReport], is_named: bool) -> str | None:
     """Return the node with the newest complete copy, or None if one of the nodes needs no consent.
 
     A dataset that was never replicated counts only on a node that the operator has named. Raises NotPermitted.

@@ -1,7 +1,8 @@
 """Replication as one component of the coordinator."""
 
 import os
-from typing import Callable, Protocol
+from collections.abc import Callable
+from typing import Protocol
 
 from sundog.control.replies.replicas import ReplicaInfo
 from sundog.daemon.config.rollout import ConfigRollout

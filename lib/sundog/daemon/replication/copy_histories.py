@@ -1,7 +1,7 @@
 """Describes how the copies of a dataset compare, for the status and for `--accept-loss`. Pure."""
 
 import time
-from typing import Mapping, Optional
+from collections.abc import Mapping
 
 from sundog.control.replies.replicas import CopyHistoryInfo
 from sundog.core.replica import copy_order
@@ -28,5 +28,5 @@ def compare_copies(reports: Mapping[str, CopyReport]) -> dict[str, CopyHistoryIn
     }
 
 
-def format_reported_time(seconds: int) -> Optional[str]:
+def format_reported_time(seconds: int) -> str | None:
     return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(seconds)) if seconds else None

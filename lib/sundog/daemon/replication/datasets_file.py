@@ -1,7 +1,7 @@
 """Remembers which datasets this node replicates, to release one whose resource was removed while the node was down."""
 
 import contextlib
-from typing import Iterable
+from collections.abc import Iterable
 
 from sundog.atomic_files import write_atomically
 

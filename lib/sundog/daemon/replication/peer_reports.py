@@ -4,8 +4,8 @@ These reports are only displayed. Decisions rest on the heartbeats and the ledge
 """
 
 import json
+from collections.abc import Callable, Iterable
 from dataclasses import replace
-from typing import Callable, Iterable, Optional
 
 from sundog.control.operation_table import BadRequest
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE
@@ -53,7 +53,7 @@ class ReplicaReportExchange:
         self._sent: dict[str, tuple[object, float]] = {}
         self._busy: set[str] = set()
 
-    def report_of(self, node: str) -> Optional[tuple[NodeReplicas, float]]:
+    def report_of(self, node: str) -> tuple[NodeReplicas, float] | None:
         """Return a node's last message and its age in seconds, or None if there was none."""
         if node == self._daemon.name:
             return self._own_message(), 0.0

@@ -1,8 +1,9 @@
 """Builds the status of a group's replica from the ledger and the nodes' reports. Pure."""
 
 import time
+from collections.abc import Callable, Collection
 from dataclasses import replace
-from typing import Callable, Collection, NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog.config.model import Group, ReplicaRoute, ReplicaSpec, Timing
 from sundog.control.replies.replicas import KeptDatasetInfo, ReplicaCopyStatus, ReplicaFaultInfo, ReplicaInfo
@@ -28,7 +29,7 @@ from sundog.replication.duties import (
 )
 
 #: Returns a node's last message and its age, like `ReplicaReportExchange.report_of`.
-ReportLookup = Callable[[str], Optional[tuple[NodeReplicas, float]]]
+ReportLookup = Callable[[str], tuple[NodeReplicas, float] | None]
 #: Nodes repeat their reports every 10 s. A report of this age says nothing about the present.
 OUTDATED_AFTER_S = 30.0
 #: With a `max_loss` of 0, a standby counts as up to date while its lag exceeds `every` by no more than this.
@@ -38,8 +39,8 @@ FOLLOWING_MARGIN_S = 30.0
 class ReplicaKnowledge(NamedTuple):
     """What one node has last reported on one replica. `is_silent` means that its service had stopped reporting."""
 
-    report: Optional[ReplicaReport] = None
-    age_s: Optional[float] = None
+    report: ReplicaReport | None = None
+    age_s: float | None = None
     is_silent: bool = False
     is_damaged: bool = False
     is_outdated: bool = False
@@ -140,7 +141,7 @@ def _copy_status(
     spec: ReplicaSpec,
     record: ReplicaRecord,
     own: ReplicaKnowledge,
-    source: Optional[ReplicaKnowledge],
+    source: ReplicaKnowledge | None,
     has_quorum: bool,
 ) -> ReplicaCopyStatus:
     """`source` is None if the source has no current report."""
@@ -184,7 +185,7 @@ def _copy_status(
     return status
 
 
-def _find_cause(node: str, own: ReplicaKnowledge, standby: StandbyReport) -> Optional[ReplicaFaultInfo]:
+def _find_cause(node: str, own: ReplicaKnowledge, standby: StandbyReport) -> ReplicaFaultInfo | None:
     """Return the node's own explanation of a failure, unless only the source has a current one."""
     if own.is_outdated and standby.fault is not None:
         return describe_fault_on(node, standby.fault)
@@ -215,11 +216,11 @@ def _role(node: str, record: ReplicaRecord) -> str:
     return "source" if node == record.source else "standby"
 
 
-def describe_fault(fault: Optional[ReplicationFault]) -> Optional[ReplicaFaultInfo]:
+def describe_fault(fault: ReplicationFault | None) -> ReplicaFaultInfo | None:
     return None if fault is None else {"code": fault.code.value, "detail": fault.detail, "remedy": fault.remedy}
 
 
-def describe_fault_on(node: str, fault: Optional[ReplicationFault]) -> Optional[ReplicaFaultInfo]:
+def describe_fault_on(node: str, fault: ReplicationFault | None) -> ReplicaFaultInfo | None:
     """Describe a fault that is shown beside the name of `node`. Its detail then names only another host."""
     return None if fault is None else describe_fault(replace(fault, detail=_without_node(fault.detail, node)))
 

@@ -6,9 +6,9 @@ Nothing here waits for the service. If it hangs or dies, its last report ages, a
 import asyncio
 import contextlib
 import json
+from collections.abc import Callable, Iterator
 from dataclasses import replace
 from functools import partial
-from typing import Callable, Iterator, Optional
 
 from sundog import runtime
 from sundog.control.operation_table import BadRequest
@@ -55,9 +55,9 @@ class ReplicationBridge:
         self._removals = RemovalTimesFile(f"{path}.removed")
         self._recently_watched: set[str] = set()
         self._failing_since: dict[str, int] = {}  # the removed datasets whose BEGIN has failed, as in `_removals`
-        self._orders: Optional[tuple[ReplicaOrder, ...]] = None
+        self._orders: tuple[ReplicaOrder, ...] | None = None
         self._reading_orders: tuple[ReplicaOrder, ...] = ()  # until the first orders; see `read_copies`
-        self._tasks: dict[ReplicaTask, "asyncio.Future[TaskResult]"] = {}
+        self._tasks: dict[ReplicaTask, asyncio.Future[TaskResult]] = {}
         self._task_count = 0
         self._round_seen_at: dict[tuple[str, int], float] = {}  # by group and `CopyReport.created`
         self._recopies: set[tuple[str, str, str]] = set()  # the groups, standbys and datasets of the last report
@@ -66,7 +66,7 @@ class ReplicationBridge:
         self._reconfigured = asyncio.Event()
         self.started_at = daemon.loop.time()
         self.report = ServiceReport()
-        self.reported_at: Optional[float] = None
+        self.reported_at: float | None = None
 
     # ---- duties
 

@@ -1,6 +1,6 @@
 """Translates the core's orders into the service's duties, and the service's reports into the core's. Pure."""
 
-from typing import Mapping, Optional
+from collections.abc import Mapping
 
 from sundog.config.model import Cluster, LanLink, ReplicaSpec
 from sundog.config.sections.heartbeat_links import is_in_subnets, lan_endpoints
@@ -23,7 +23,7 @@ _MAX_PORT = 65535
 _CATCH_UP_EVERY_S = 0.05
 
 
-def build_duty(cluster: Cluster, node: str, order: replicas.ReplicaOrder) -> Optional[Duty]:
+def build_duty(cluster: Cluster, node: str, order: replicas.ReplicaOrder) -> Duty | None:
     """Return the duty for an order, or None if the group is no longer replicated or its pool is elsewhere."""
     group = cluster.groups.get(order.group)
     if group is None or group.replica is None or node not in cluster.nodes or order.lacks_pool:
@@ -127,5 +127,5 @@ def _copy_for_core(copy: CopyReport) -> replicas.LocalCopy:
     )
 
 
-def _fault_code(fault: Optional[ReplicationFault]) -> str:
+def _fault_code(fault: ReplicationFault | None) -> str:
     return "" if fault is None else fault.code.value

@@ -1,7 +1,7 @@
 """Sends this node's requests to the leader, and matches the replies to them."""
 
 import asyncio
-from typing import Callable
+from collections.abc import Callable
 
 from sundog.core.cause import codes, legacy
 from sundog.core.messages import effects, events, request_codec
@@ -21,7 +21,7 @@ class LeaderClient:
         self.boot = boot
         self.submit = submit
         self._request_count = 0
-        self._pending: dict[str, "asyncio.Future[effects.AnswerRequest]"] = {}
+        self._pending: dict[str, asyncio.Future[effects.AnswerRequest]] = {}
 
     async def request(self, request: LeaderRequest) -> effects.AnswerRequest:
         """Send a request to the leader and return the reply.
@@ -32,12 +32,12 @@ class LeaderClient:
         # Request IDs stay in the ledger for ever. An incarnation can repeat after a restore from backup, but a boot ID
         # cannot.
         request_id = f"{self.name}:{self.boot.incarnation}.{self.boot.boot_id}.{self._request_count}"
-        future: "asyncio.Future[effects.AnswerRequest]" = self.loop.create_future()
+        future: asyncio.Future[effects.AnswerRequest] = self.loop.create_future()
         self._pending[request_id] = future
         self.submit(events.Requested(request_id, request))
         try:
             reply = await asyncio.wait_for(future, _REPLY_TIMEOUT_S)
-        except asyncio.TimeoutError:
+        except TimeoutError:
             raise NotPermitted(
                 msg(
                     "no leader replied within {reply_timeout_s:g} s; the request may still be carried out",

@@ -2,7 +2,6 @@
 
 import asyncio
 import contextlib
-from typing import Optional
 
 from sundog import message_codec, peer_requests
 from sundog.control.operation_table import METHOD, MONITOR, OPERATIONS
@@ -40,7 +39,7 @@ async def _forward_while_connected(peers: peer_requests.PeerClient, request: Ans
 class PeerRelay:
     """Serves requests from other nodes. `path` is the control socket, and `peers` forwards those for a third node."""
 
-    def __init__(self, path: str, peers: Optional[peer_requests.PeerClient] = None) -> None:
+    def __init__(self, path: str, peers: peer_requests.PeerClient | None = None) -> None:
         self._path = path
         self._peers = peers
         self._active_requests = 0

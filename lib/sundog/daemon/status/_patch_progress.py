@@ -1,6 +1,6 @@
 """Describes a patch run, and what keeps it from its next step. Pure."""
 
-from typing import Mapping
+from collections.abc import Mapping
 
 from sundog._interfaces.resource_type import ResourceType, load_type
 from sundog.config.model import Group, Resource

@@ -1,6 +1,7 @@
 """Builds the replies for `sundog status` and `sundog explain`."""
 
-from typing import Callable, Iterable, Mapping, Optional, Protocol, cast
+from collections.abc import Callable, Iterable, Mapping
+from typing import Protocol, cast
 
 from sundog import platforms, runtime
 from sundog.config import start_stop_timeouts
@@ -240,7 +241,7 @@ def _group_status(
     load: LoadIndex,
     evidence: Evidence,
     untrusted_probes: list[str],
-    replica: Optional[ReplicaInfo],
+    replica: ReplicaInfo | None,
     brief: bool,
 ) -> GroupStatus:
     name = group.name
@@ -295,7 +296,7 @@ def _group_status(
     }
 
 
-def _starter_report(entry: GroupEntry, reports: Mapping[str, NodeReport]) -> Optional[NodeReport]:
+def _starter_report(entry: GroupEntry, reports: Mapping[str, NodeReport]) -> NodeReport | None:
     """Return the report of the node that starts the group. A report may be older than the ledger."""
     return reports.get(entry.owner or "") if entry.state == STARTING else None
 

@@ -4,7 +4,7 @@ An object without an entry in the section `clusterpro` appears under its own nam
 """
 
 from collections import Counter
-from typing import Collection, Iterator, Mapping, Sequence, Union
+from collections.abc import Collection, Iterator, Mapping, Sequence
 
 from sundog.config.fields import Cidr
 from sundog.config.model import Cluster, DiskLink, FormerName, LanLink, Monitor, Resource
@@ -39,7 +39,7 @@ def describe_objects(cluster: Cluster, node: str) -> Plain:
         f"{group.name}.{monitor.name}": monitor for group in cluster.groups.values() for monitor in group.monitors
     }
     monitors.update((monitor.name, monitor) for monitor in cluster.monitors)
-    checks: Mapping[str, Union[Resource, Monitor]] = {**resources, **monitors}
+    checks: Mapping[str, Resource | Monitor] = {**resources, **monitors}
     servers = _complete(former.servers, dict.fromkeys(cluster.nodes, ""))
     server_names = {entry.targets[0]: entry.name for entry in servers}
     return {
@@ -132,7 +132,7 @@ def _describe_resource(entry: FormerName, resource: Resource) -> Plain:
     return {**_describe(entry, settings), "group": group, "resource": resource.name, "needs": list(resource.needs)}
 
 
-def _describe_monitor(entry: FormerName, checks: Mapping[str, Union[Resource, Monitor]]) -> Plain:
+def _describe_monitor(entry: FormerName, checks: Mapping[str, Resource | Monitor]) -> Plain:
     settings = {}
     if entry.targets:
         check = checks[entry.targets[0]]

@@ -10,7 +10,7 @@ blamed on the peer only while three conditions hold:
 Points in time are seconds on this node's clock.
 """
 
-from typing import Callable, Mapping, Optional
+from collections.abc import Callable, Mapping
 
 from sundog.config.model import Cluster
 from sundog.config.sections import heartbeat_links
@@ -89,7 +89,7 @@ class DiskHeartbeatWatch:
 
     def _can_read(self, now: float, link: str, within_s: float) -> bool:
         disk = self.node.voting.disks.by_name.get(link[len(DISK_PREFIX) :])
-        at: Optional[float] = None if disk is None else disk.read_at
+        at: float | None = None if disk is None else disk.read_at
         return at is not None and at > now - within_s
 
     def _report_restored(self, peer_link: PeerLink) -> None:

@@ -1,6 +1,6 @@
 """Derives the progress of a drain, and whether the node can be switched off without harm. Pure."""
 
-from typing import Iterator, Mapping, Optional
+from collections.abc import Iterator, Mapping
 
 from sundog.config.model import Cluster, Group
 from sundog.control.replies.nodes import DrainedGroup, SwitchOffHazard
@@ -58,13 +58,13 @@ def _step(entry: GroupEntry, node: str) -> str:
     return WAITING if entry.owner == node else DONE
 
 
-def _stay_reason(entry: GroupEntry, reason: Optional[str]) -> Optional[tuple[str, str]]:
+def _stay_reason(entry: GroupEntry, reason: str | None) -> tuple[str, str] | None:
     return ("no-node", reason) if reason is not None and entry.state == ONLINE else None
 
 
 def _find_obstacle(
     group: Group, entry: GroupEntry, ledger: Ledger, nodes: NodeConditions, node: str
-) -> Optional[tuple[str, str]]:
+) -> tuple[str, str] | None:
     """Return the code and the reason of an obstacle that does not depend on where the other groups go, or None."""
     if entry.state == STOP_FAILED:
         return "stop-failed", entry.reason

@@ -1,6 +1,6 @@
 """Builds the drill results of a group's status from the nodes' health reports."""
 
-from typing import Mapping
+from collections.abc import Mapping
 
 from sundog.config.model import Group
 from sundog.control.replies.drills import DrillResultInfo, NodeDrillInfo

@@ -1,6 +1,7 @@
 """Asks the leader for the facts from which it would decide, so that a forecast is the same on every node."""
 
-from typing import Collection, Optional, Protocol
+from collections.abc import Collection
+from typing import Protocol
 
 from sundog.control.replies.availability import GroupStandbys
 from sundog.core.lead import _dry_run, ledger_planner, maintenance
@@ -43,7 +44,7 @@ async def query_conditions(daemon: Coordinator, group: str = "") -> NodeConditio
     return _dry_run.read_conditions(reply, daemon.cluster, daemon.node.ledger)
 
 
-def assess_as_leader(daemon: Coordinator, names: Collection[str]) -> Optional[dict[str, Plain]]:
+def assess_as_leader(daemon: Coordinator, names: Collection[str]) -> dict[str, Plain] | None:
     """Return the standbys of these groups as placement sees them, or None if this node is not the leader."""
     view = daemon.node.leader_view(daemon.loop.time())
     if view is None:

@@ -1,7 +1,5 @@
 """Builds the state of all heartbeat links in the cluster, for `sundog link list`."""
 
-from typing import Optional
-
 from sundog.config.sections import heartbeat_links
 from sundog.control.replies.quorum import LinkDirection, LinkMatrix
 from sundog.core.lead import link_health
@@ -67,7 +65,7 @@ def _build_row(
 def _local_link_state(daemon: Coordinator, peer: str, link: str) -> str:
     """Return the state of a link from `peer` to this node, as this node sees it."""
     states = daemon.node.link_states(daemon.loop.time(), peer)
-    state: Optional[str] = states.get(link)
+    state: str | None = states.get(link)
     if (
         link.startswith(disk_heartbeats.DISK_PREFIX)
         and state in (None, link_health.DOWN)

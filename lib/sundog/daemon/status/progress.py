@@ -1,7 +1,7 @@
 """Describes the progress of a group that is starting, stopping or restarting on this node, for `sundog status`."""
 
 import time
-from typing import Mapping, Optional, Sequence
+from collections.abc import Mapping, Sequence
 
 from sundog import runtime
 from sundog.control.replies.groups import GroupProgress
@@ -22,7 +22,7 @@ _PHASE_LABELS: Mapping[str, str] = {
 
 
 def describe_progress(
-    execution: GroupRunner, group: str, owner_report: Optional[NodeReport] = None, entry: GroupEntry = NEW_ENTRY
+    execution: GroupRunner, group: str, owner_report: NodeReport | None = None, entry: GroupEntry = NEW_ENTRY
 ) -> GroupProgress:
     """Return the group's current operation on this node and what it waits for.
 

@@ -2,7 +2,7 @@
 
 import math
 import time
-from typing import Optional, Protocol
+from typing import Protocol
 
 from sundog._cautions import after_drain, costing_a_vote
 from sundog.config.model import DiskHolder, WitnessHolder, ZooKeeperHolder
@@ -78,7 +78,7 @@ async def build_quorum_status(daemon: QuorumContext) -> QuorumStatus:
     }
 
 
-def _forced_quorum_status(ledger: Ledger) -> Optional[ForcedQuorumStatus]:
+def _forced_quorum_status(ledger: Ledger) -> ForcedQuorumStatus | None:
     """Return the last forced quorum, with the lost nodes that have not joined since."""
     forced = ledger.forced
     if forced is None:
@@ -197,9 +197,7 @@ def explain_missing_votes(daemon: QuorumContext, within_s: float = math.inf) -> 
     )
 
 
-def _voter_status(
-    daemon: QuorumContext, name: str, heard: Optional[tuple[float, str]], leader: Optional[str]
-) -> VoterStatus:
+def _voter_status(daemon: QuorumContext, name: str, heard: tuple[float, str] | None, leader: str | None) -> VoterStatus:
     ledger = daemon.node.ledger
     ledger_store_id = ledger.next_voters.get(name, ledger.admitted_voters.get(name, ""))
     seen_store_id = daemon.node.voting.store_ids.by_voter.get(name, "")
@@ -232,7 +230,7 @@ def _voter_status(
     }
 
 
-def _find_exchange_s(daemon: QuorumContext, name: str) -> Optional[float]:
+def _find_exchange_s(daemon: QuorumContext, name: str) -> float | None:
     meter = daemon.quorum_devices.list_meters().get(name)
     if meter is None or meter.median_s is None or _voter_kind(daemon, name) != "disk":
         return None
@@ -304,8 +302,8 @@ def _voter_state(
     name: str,
     ledger_store_id: str,
     seen_store_id: str,
-    heard: Optional[tuple[float, str]],
-    leader: Optional[str],
+    heard: tuple[float, str] | None,
+    leader: str | None,
     ledger: Ledger,
 ) -> tuple[bool, str]:
     """Return whether the voter responds with a vote that counts, and its state as text.

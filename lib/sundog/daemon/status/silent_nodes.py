@@ -5,7 +5,7 @@ a leader therefore reports the silence, but no deadline.
 """
 
 import hashlib
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog.control.replies.nodes import SilentNode
 from sundog.core.lead import fencing, ledger_planner
@@ -31,7 +31,7 @@ class Silence(NamedTuple):
 
     node: str
     heard_at: float
-    expires_at: Optional[float]
+    expires_at: float | None
     groups: dict[str, str]
 
     def as_reply(self, now: float) -> SilentNode:

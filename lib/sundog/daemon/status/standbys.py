@@ -1,7 +1,7 @@
 """Builds the part of a node's status that says for which groups it stands by. Pure."""
 
 from collections import defaultdict
-from typing import Mapping, Sequence
+from collections.abc import Mapping, Sequence
 
 from sundog.control.replies.replicas import ReplicaInfo
 from sundog.control.replies.status import StandbyGroup, StandbyRole

@@ -10,8 +10,9 @@ dependents keep running, unless a scan has seen one of them without it (local_sc
 """
 
 import asyncio
+from collections.abc import Awaitable, Collection
 from functools import partial
-from typing import Awaitable, Collection, Optional, Protocol
+from typing import Protocol
 
 from sundog._interfaces.resource_type import load_type_or_defaults
 from sundog.config.model import Group, Resource
@@ -51,7 +52,7 @@ class EarlyCopies:
     def __init__(self, daemon: EarlyCopyContext, scanner: StrayScanner) -> None:
         self._daemon = daemon
         self._scanner = scanner
-        self._results: dict[Key, "asyncio.Future[str]"] = {}  # by the resource that is about to start: a failure, or ""
+        self._results: dict[Key, asyncio.Future[str]] = {}  # by the resource that is about to start: a failure, or ""
         self._cleared_at: dict[Key, float] = {}  # when a dependent was found inactive, was stopped, or had no result
 
     def is_awaited(self, group: str, name: str) -> bool:
@@ -213,8 +214,8 @@ class EarlyCopies:
         return bool(await self._check(self._scanner.is_present(group, resource), _DEPENDENCY_CHECK_S))
 
     @staticmethod
-    async def _check(check: Awaitable[Optional[bool]], within_s: float) -> Optional[bool]:
+    async def _check(check: Awaitable[bool | None], within_s: float) -> bool | None:
         try:
             return await asyncio.wait_for(check, host_speed.scale(within_s))
-        except (asyncio.TimeoutError, SundogError):
+        except (TimeoutError, SundogError):
             return None

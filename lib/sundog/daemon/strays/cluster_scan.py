@@ -1,8 +1,9 @@
 """Has all nodes check for strays before a local restart, and before a request that lets groups start."""
 
 import asyncio
+from collections.abc import Mapping, Sequence
 from itertools import product
-from typing import Any, Mapping, Protocol, Sequence
+from typing import Any, Protocol
 
 from sundog import polling
 from sundog.config.model import Group, Resource

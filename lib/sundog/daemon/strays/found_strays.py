@@ -6,7 +6,8 @@ forgets that a pool was imported on two hosts. A stray stays until a check finds
 
 import contextlib
 import json
-from typing import Callable, Mapping, NamedTuple, Optional, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from typing import NamedTuple
 
 from sundog.atomic_files import write_atomically
 from sundog.config.model import Group
@@ -71,7 +72,7 @@ class StrayRegister:
             }
         self._saved = dict(self.sightings)
 
-    def record(self, key: Key, activity: Optional[Activity], is_contested: bool = False) -> None:
+    def record(self, key: Key, activity: Activity | None, is_contested: bool = False) -> None:
         """Record the result of a check.
 
         `is_contested` is true if the resource may be active on another node too.

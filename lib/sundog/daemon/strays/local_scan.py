@@ -10,9 +10,10 @@ a report until it knows the group.
 
 import asyncio
 import contextlib
+from collections.abc import Callable, Collection, Coroutine, Iterable, Mapping
 from functools import partial
 from itertools import count
-from typing import Any, Callable, Collection, Coroutine, Iterable, Mapping, Optional, Protocol
+from typing import Any, Protocol
 
 from sundog._interfaces.resource_type import FOR_DEPENDENTS, ResourceType, load_type, load_type_or_defaults
 from sundog.config.model import Group, Resource
@@ -73,7 +74,7 @@ class StrayScanner:
         self.changed = changed
         #: Resources of groups that are active here, whose restart was refused because they run already.
         self.refused: set[Key] = set()
-        self._reported: Optional[StraysFound] = None
+        self._reported: StraysFound | None = None
         self._found: tuple[StrayReport, ...] = ()  # the reports without those made in advance
         self._expected_at: dict[Key, float] = {}  # when a resource of a proposed group was found to be active
         self._unadoptable: set[Key] = set()  # those of them that a start would not adopt
@@ -101,7 +102,7 @@ class StrayScanner:
         checks = self._begin_checks(targets)
         return not checks or not (await asyncio.wait(checks, timeout=within_s))[1]
 
-    async def is_active(self, group: str, resource: Resource, keys: Mapping[str, str] = {}) -> Optional[bool]:
+    async def is_active(self, group: str, resource: Resource, keys: Mapping[str, str] = {}) -> bool | None:
         """Return whether the resource is active on this host, with or without a permit, or None if that is unknown."""
         entry = self._daemon.node.ledger.groups.get(group, NEW_ENTRY)
         known = pool_device_records.identities_with_devices(entry, [resource])
@@ -110,7 +111,7 @@ class StrayScanner:
         )
         return results[0] is not None if results else None
 
-    async def is_present(self, group: str, resource: Resource) -> Optional[bool]:
+    async def is_present(self, group: str, resource: Resource) -> bool | None:
         """Return whether the resource's dependents can use it on this host, or None if that is unknown.
 
         An activity check finds only what counts as a stray, and some types have none, so the health check decides too.

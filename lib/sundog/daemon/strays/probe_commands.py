@@ -6,8 +6,9 @@ A probe is positive if it reports that the resource runs.
 
 import asyncio
 import contextlib
+from collections.abc import Callable, Iterable
 from functools import partial
-from typing import Any, Callable, Iterable, Optional, Protocol
+from typing import Any, Protocol
 
 from sundog.config.model import Group, Resource
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry
@@ -93,19 +94,19 @@ class StandbyProbes:
         """Return the resources whose probes need a warning to the operator."""
         return [resource.name for resource in group.resources if self.is_suspect(group.name, resource)]
 
-    async def run(self, one: Resource) -> Optional[bool]:
+    async def run(self, one: Resource) -> bool | None:
         """Run the probe now. Return whether it is positive, or None if its result is unknown."""
         with contextlib.suppress(SundogError):
-            is_positive: Optional[bool] = await in_thread(self._daemon.loop, partial(self._host.run_probe, one))
+            is_positive: bool | None = await in_thread(self._daemon.loop, partial(self._host.run_probe, one))
             return is_positive
         return None
 
-    async def run_limited(self, one: Resource) -> Optional[bool]:
+    async def run_limited(self, one: Resource) -> bool | None:
         """Run the probe as soon as the limit on parallel probes allows."""
         async with self._running:
             return await self.run(one)
 
-    def evaluate(self, group: str, one: Resource, is_positive: bool) -> Optional[bool]:
+    def evaluate(self, group: str, one: Resource, is_positive: bool) -> bool | None:
         """Evaluate a result from this host, where the resource is stopped.
 
         Return whether it runs, or None if that is unknown.
@@ -125,7 +126,7 @@ class StandbyProbes:
             daemon.start_task(self._compare_with_owner(group, one, is_positive))
         return runs
 
-    def evaluate_after_stop(self, group: str, one: Resource, is_positive: Optional[bool], gentle: bool = False) -> bool:
+    def evaluate_after_stop(self, group: str, one: Resource, is_positive: bool | None, gentle: bool = False) -> bool:
         """Evaluate a trusted probe's result after the cluster's own copy has ended.
 
         Return whether another copy runs.
@@ -184,11 +185,11 @@ class StandbyProbes:
                 group,
             )
 
-    async def ask_activity(self, node: str, group: str, name: str) -> Optional[bool]:
+    async def ask_activity(self, node: str, group: str, name: str) -> bool | None:
         """Return whether the resource is active on another node, or None if that node cannot tell."""
         request = {"op": "check-activity", "group": group, "resource": name}
         try:
-            is_active: Optional[bool] = (await self._peers.ask(node, request, _ACTIVITY_TIMEOUT_S))["active"]
+            is_active: bool | None = (await self._peers.ask(node, request, _ACTIVITY_TIMEOUT_S))["active"]
         except SundogError:
             return None
         return is_active

@@ -23,7 +23,7 @@ import contextlib
 import hashlib
 import json
 import re
-from typing import Iterable
+from collections.abc import Iterable
 
 from sundog.atomic_files import write_atomically
 from sundog.config.fields import Cidr

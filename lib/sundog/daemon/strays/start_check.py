@@ -6,7 +6,8 @@ check, and then for as long as this host has a stray that cannot be adopted.
 """
 
 import asyncio
-from typing import Callable, Protocol
+from collections.abc import Callable
+from typing import Protocol
 
 from sundog._interfaces.resource_type import load_type_or_defaults
 from sundog.core.messages.effects import Activate

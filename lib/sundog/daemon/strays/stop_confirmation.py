@@ -4,7 +4,8 @@ The service manager knows only its own processes. A server that an operator has 
 """
 
 import asyncio
-from typing import Any, Coroutine, Optional, Protocol
+from collections.abc import Coroutine
+from typing import Any, Protocol
 
 from sundog import polling
 from sundog._interfaces.resource_type import load_type_or_defaults
@@ -45,7 +46,7 @@ class StopConfirmer:
         self._scanner = scanner
         self._probes = scanner.probes
 
-    def after_stop(self, group: Group, gentle: bool) -> Optional[Coroutine[Any, Any, str]]:
+    def after_stop(self, group: Group, gentle: bool) -> Coroutine[Any, Any, str] | None:
         """Return the confirmation of a stop that has finished, or None if it needs none.
 
         The coroutine returns why the stop has failed, or "".
@@ -133,13 +134,11 @@ class StopConfirmer:
             await asyncio.sleep(_RETRY_S)
         return ""
 
-    async def _probe(
-        self, group: str, resource: Resource, within_s: Optional[float], gentle: bool = False
-    ) -> Optional[bool]:
+    async def _probe(self, group: str, resource: Resource, within_s: float | None, gentle: bool = False) -> bool | None:
         """Record and return whether another copy runs. An unknown result neither withdraws nor renews a report."""
         try:
             is_positive = await asyncio.wait_for(self._stays_positive(resource), within_s)
-        except asyncio.TimeoutError:
+        except TimeoutError:
             is_positive = None
         if is_positive is None:
             self._scanner.warn_unchecked(group, resource.name)
@@ -161,7 +160,7 @@ class StopConfirmer:
         snapshot = daemon.group_runner.snapshots.latest.get(group)
         return progress.kill_timeout_s(resource) * (snapshot.timeout_multiplier if snapshot else 1.0)
 
-    async def _stays_positive(self, resource: Resource) -> Optional[bool]:
+    async def _stays_positive(self, resource: Resource) -> bool | None:
         """Return whether the probe stays positive for the grace period, or None if its result is unknown."""
         async for _ in polling.attempts_async(GRACE_S, _RETRY_S):
             is_positive = await self._probes.run(resource)

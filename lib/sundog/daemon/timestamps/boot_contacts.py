@@ -3,8 +3,6 @@
 Times are seconds on the loop's clock.
 """
 
-from typing import Optional
-
 _NEVER = float("-inf")
 _BOOTS_KEPT = 8
 #: A coordinator whose tick is this late has been stalled.
@@ -62,7 +60,7 @@ class BootContacts:
         self._leader = leader
         self.leader_since = now
 
-    def last_known_at(self, node: str, boot_id: str, wait_s: float) -> Optional[float]:
+    def last_known_at(self, node: str, boot_id: str, wait_s: float) -> float | None:
         """Return when a member was last known to run, or None if that was before this coordinator began.
 
         Only the leader gets every heartbeat. A member that this node does not hear ran as long as the leader kept it.

@@ -5,7 +5,8 @@ The times are kept in a file that is deleted at boot, so they survive a restart 
 
 import json
 import time
-from typing import Any, Mapping, NamedTuple
+from collections.abc import Mapping
+from typing import Any, NamedTuple
 
 from sundog import runtime
 from sundog.atomic_files import write_atomically

@@ -1,7 +1,8 @@
 """Remembers since when each group's service has had its state, and what was last known of it. For display only."""
 
 import time
-from typing import Callable, Mapping, NamedTuple, Optional
+from collections.abc import Callable, Mapping
+from typing import NamedTuple
 
 from sundog.control.replies.groups import LastKnownService, ServiceStatus
 from sundog.core.group.service_verdict import FAILED, INTERRUPTED, SERVING
@@ -13,20 +14,20 @@ from sundog.health.service_state import UNKNOWN, ServiceState, read_ledger_entry
 class _Knowledge(NamedTuple):
     service: ServiceState
     entry: GroupEntry
-    at: Optional[float]  # seconds since 1970
+    at: float | None  # seconds since 1970
 
 
 class ServiceTimes:
     """`find_recorded_time(group, owner)` dates a ledger entry that is older than this coordinator."""
 
-    def __init__(self, find_recorded_time: Callable[[str, str], Optional[float]]) -> None:
+    def __init__(self, find_recorded_time: Callable[[str, str], float | None]) -> None:
         self._find_recorded_time = find_recorded_time
         self._ledger = Ledger()
         self._services: Mapping[str, ServiceState] = {}
         self._onsets: dict[str, Onset] = {}
         self._resumed: dict[str, Onset] = {}
         self._last_known: dict[str, _Knowledge] = {}
-        self.changed_at: Optional[float] = None  # when any service last changed its state
+        self.changed_at: float | None = None  # when any service last changed its state
         self.is_any_down = False
 
     def update(

@@ -1,7 +1,7 @@
 """The interface of a fence device, and its errors."""
 
 import os
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog.config.model import FenceLevel
 from sundog.config.sections.fencing import level_label
@@ -119,6 +119,6 @@ def read_password(path: str) -> str:
         raise FenceFailed(error.what, error.remedy) from None
 
 
-def find_executable(*candidates: str) -> Optional[str]:
+def find_executable(*candidates: str) -> str | None:
     """Return the first of these paths that is executable on this host, or None."""
     return next((path for path in candidates if os.access(path, os.X_OK)), None)

@@ -5,8 +5,9 @@ import http.client
 import ssl
 import threading
 import time
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent import futures
-from typing import Callable, Iterator, Mapping, NamedTuple, Optional, Sequence
+from typing import NamedTuple
 
 from sundog.fence.parts.device import FenceFailed, NoAnswer
 from sundog.messages import msg, strerror, text_of
@@ -65,7 +66,7 @@ class HttpsServer(NamedTuple):
             ) from None
 
     def request(
-        self, method: str, path: str, headers: Mapping[str, str], body: Optional[bytes], deadline: float
+        self, method: str, path: str, headers: Mapping[str, str], body: bytes | None, deadline: float
     ) -> Response:
         """Send one request, and follow no redirect. `deadline` is a time of `time.monotonic`. Raises FenceFailed."""
         try:
@@ -135,7 +136,7 @@ class HttpsServer(NamedTuple):
         return connection
 
 
-def find_fastest(servers: Sequence[HttpsServer], deadline: float) -> Optional[HttpsServer]:
+def find_fastest(servers: Sequence[HttpsServer], deadline: float) -> HttpsServer | None:
     """Return the first server to complete a TLS handshake, or None. No request is sent, so no login is attempted."""
     for server, error in _try_handshakes(servers, deadline):
         if error is None:
@@ -152,7 +153,7 @@ def check_certificates(servers: Sequence[HttpsServer], deadline: float) -> None:
 
 def _try_handshakes(
     servers: Sequence[HttpsServer], deadline: float
-) -> Iterator[tuple[HttpsServer, Optional[BaseException]]]:
+) -> Iterator[tuple[HttpsServer, BaseException | None]]:
     """Connect to all servers at once. Yield each with its error, if any, as its attempt ends."""
     attempts = {}
     with contextlib.suppress(futures.TimeoutError, RuntimeError):

@@ -1,6 +1,7 @@
 """Powers a node off or on, and verifies the result by reading the device. Calls block, and durations are in seconds."""
 
-from typing import Callable, NamedTuple, Optional
+from collections.abc import Callable
+from typing import NamedTuple
 
 from sundog import runtime
 from sundog._interfaces.fence_type import load_fence_type
@@ -105,7 +106,7 @@ def switch_off(
         deadline = clock() + device.level.timeout_s  # a cloud may need the whole timeout for each step
     else:
         note_request(True)
-    last_error: Optional[SundogError] = None
+    last_error: SundogError | None = None
     remaining_s = _remaining_time(device, deadline, clock, last_error)
     try:
         device.off(remaining_s)
@@ -150,7 +151,7 @@ def switch_on(
 
 
 def _switch_on(device: Device, deadline: float, clock: Callable[[], float], sleep: Callable[[float], None]) -> None:
-    last_error: Optional[SundogError] = None
+    last_error: SundogError | None = None
     interval_s = _POWER_ON_RETRY_S
     while True:
         try:
@@ -172,7 +173,7 @@ def _switch_on(device: Device, deadline: float, clock: Callable[[], float], slee
 
 
 def _remaining_time(
-    device: Device, deadline: float, clock: Callable[[], float], last_error: Optional[SundogError], wanted: str = OFF
+    device: Device, deadline: float, clock: Callable[[], float], last_error: SundogError | None, wanted: str = OFF
 ) -> float:
     """Return the seconds until the deadline. After the deadline, raise the last error or NoAnswer."""
     remaining_s = deadline - clock()

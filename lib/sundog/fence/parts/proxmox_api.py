@@ -2,7 +2,8 @@
 
 import json
 import re
-from typing import Any, Mapping, NamedTuple, Optional, TypeVar
+from collections.abc import Mapping
+from typing import Any, NamedTuple, TypeVar
 from urllib.parse import urlencode
 
 from sundog.fence.parts.device import FenceFailed, LoginRefused, NoAnswer, read_password
@@ -48,7 +49,7 @@ class ProxmoxApi(NamedTuple):
         """Return the ID of the task, which can still fail."""
         return self._call("POST", path, urlencode(form).encode(), str, deadline)
 
-    def _call(self, method: str, path: str, body: Optional[bytes], expected: type[_Data], deadline: float) -> _Data:
+    def _call(self, method: str, path: str, body: bytes | None, expected: type[_Data], deadline: float) -> _Data:
         headers = {"Authorization": f"PVEAPIToken={self.token}={read_token_secret(self.password_file)}"}
         if body:
             headers["Content-Type"] = "application/x-www-form-urlencoded"

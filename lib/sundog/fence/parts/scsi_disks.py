@@ -2,8 +2,8 @@
 device does.
 """
 
+from collections.abc import Callable, Sequence
 from functools import partial
-from typing import Callable, Optional, Sequence, TypeVar, Union
 
 from sundog import runtime
 from sundog.config.sections import scsi_fencing
@@ -13,12 +13,8 @@ from sundog.messages import join, msg
 from sundog.solaris.sg_persist import REGISTRANTS_ONLY, DiskNotResponding, Reservation, ReservationFailed, ScsiDisk
 from sundog.system import stuck_processes
 
-T = TypeVar("T")
 
-
-def check_no_foreign_keys(
-    disk: ScsiDisk, cluster: str, keys: frozenset[int], reservation: Optional[Reservation]
-) -> None:
+def check_no_foreign_keys(disk: ScsiDisk, cluster: str, keys: frozenset[int], reservation: Reservation | None) -> None:
     """Raise FenceFailed if the disk has a key from outside the cluster, or a reservation of another type.
 
     An all-registrants reservation has the key 0.
@@ -57,15 +53,15 @@ def seconds_until(deadline: float) -> float:
     return remaining_s
 
 
-def call_on_each_disk(
+def call_on_each_disk[T](
     disks: Sequence[ScsiDisk], call: Callable[[ScsiDisk], T], deadline: float
-) -> list[Union[T, FenceFailed]]:
+) -> list[T | FenceFailed]:
     """Run `call` on all disks in parallel, at most until `deadline`. Return each disk's result or error.
 
     A disk that hangs in the kernel blocks only its own thread. It gets no new command until the previous one has
     exited.
     """
-    outcomes: dict[str, Union[T, FenceFailed]] = {
+    outcomes: dict[str, T | FenceFailed] = {
         disk.path: NoAnswer(
             msg("disk {path} did not answer in time", path=disk.path),
             msg("check the path to the disk on this node with 'format'"),
@@ -122,7 +118,7 @@ def _unexpected_error(disk: ScsiDisk, error: Exception) -> FenceFailed:
     )
 
 
-def call_on_all_disks(disks: Sequence[ScsiDisk], call: Callable[[ScsiDisk], T], deadline: float) -> list[T]:
+def call_on_all_disks[T](disks: Sequence[ScsiDisk], call: Callable[[ScsiDisk], T], deadline: float) -> list[T]:
     """Like `call_on_each_disk`, but return only results. Raises FenceFailed, which names every disk that failed."""
     outcomes = call_on_each_disk(disks, call, deadline)
     errors = [outcome for outcome in outcomes if isinstance(outcome, FenceFailed)]
@@ -131,7 +127,7 @@ def call_on_all_disks(disks: Sequence[ScsiDisk], call: Callable[[ScsiDisk], T], 
     return [outcome for outcome in outcomes if not isinstance(outcome, FenceFailed)]
 
 
-def with_fence_errors(call: Callable[[], T]) -> T:
+def with_fence_errors[T](call: Callable[[], T]) -> T:
     """Return the result of `call`, and convert a disk's errors into those of a fence device."""
     try:
         return call()

@@ -5,7 +5,8 @@ meanwhile, never gets its key back by itself. A disk is reserved only after ever
 key, because a running node without a key would lose its pools.
 """
 
-from typing import Callable, Mapping, NamedTuple, Optional, Sequence, Union
+from collections.abc import Callable, Mapping, Sequence
+from typing import NamedTuple
 
 from sundog import runtime
 from sundog.fence.parts.device import FenceFailed
@@ -46,7 +47,7 @@ class Registrant(NamedTuple):
 
 def register_on_disks(
     paths: Sequence[str], registrant: Registrant, within_s: float, run: Run = run
-) -> Mapping[str, Union[DiskRegistration, FenceFailed]]:
+) -> Mapping[str, DiskRegistration | FenceFailed]:
     """Call `register_on_disk` for all disks in parallel, for at most `within_s`. Map each path to its result or its
     error.
     """
@@ -96,7 +97,7 @@ def register_on_disk(disk: ScsiDisk, registrant: Registrant, deadline: float) ->
     return DiskRegistration(HELD, "", must_register)
 
 
-def _describe_missing_key(disk: ScsiDisk, reservation: Optional[Reservation]) -> str:
+def _describe_missing_key(disk: ScsiDisk, reservation: Reservation | None) -> str:
     if reservation:
         problem = msg("this node has no key on disk {path}, which is reserved for others", path=disk.path)
     else:
@@ -119,7 +120,7 @@ def _check_capabilities(disk: ScsiDisk, deadline: float) -> bool:
     return capabilities.persists_through_power_loss
 
 
-def _reserve(disk: ScsiDisk, registrant: Registrant, deadline: float) -> Optional[Reservation]:
+def _reserve(disk: ScsiDisk, registrant: Registrant, deadline: float) -> Reservation | None:
     try:
         disk.reserve(registrant.key, seconds_until(deadline))
     except ReservationConflict:

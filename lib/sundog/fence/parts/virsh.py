@@ -5,7 +5,7 @@ therefore break fencing at an upgrade.
 """
 
 import re
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog.fence.parts.device import FenceFailed, LoginRefused, NoAnswer
 from sundog.fence.parts.guest import GuestLocked, uuid_spellings
@@ -60,7 +60,7 @@ class Virsh(NamedTuple):
     uri: str
     run: Run
 
-    def read_domain(self, uuid: str, timeout_s: float) -> Optional[LibvirtDomain]:
+    def read_domain(self, uuid: str, timeout_s: float) -> LibvirtDomain | None:
         """Return the guest that has this UUID in either byte order, or None if the hypervisor has no such guest."""
         spellings = sorted(set(uuid_spellings(uuid)))
         queries = [f"{verb} {spelling}" for spelling in spellings for verb in ("domstate --reason", "dominfo")]

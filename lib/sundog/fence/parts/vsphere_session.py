@@ -7,7 +7,7 @@ import contextlib
 import html
 import threading
 import time
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 from xml.etree import ElementTree
 from xml.etree.ElementTree import Element
 
@@ -32,7 +32,7 @@ _TASK_POLL_INTERVAL_S = 0.2
 class VsphereFault(FenceFailed):
     """A method or a task has failed. `kind` is the fault's type, and `details` has its fields."""
 
-    def __init__(self, server: HttpsServer, fault: Optional[Element], message: str) -> None:
+    def __init__(self, server: HttpsServer, fault: Element | None, message: str) -> None:
         fault = Element("Unknown") if fault is None else fault
         self.kind = fault.get(_XSI_TYPE, fault.tag.removesuffix("Fault")).rpartition(":")[2]
         self.details = {child.tag: quote_trusted(child.text or "", 200) for child in fault}
@@ -66,7 +66,7 @@ class VsphereSession:
         self._content = Element("returnval")  # the server's ServiceContent
         self._cookie = ""
         self._session_key = ""
-        self._refusal: Optional[LoginRefused] = None  # another attempt would help to lock the account
+        self._refusal: LoginRefused | None = None  # another attempt would help to lock the account
         self._login_lock = threading.Lock()
 
     @property

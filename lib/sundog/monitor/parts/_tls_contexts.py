@@ -1,6 +1,6 @@
 """The TLS contexts for the values of a monitor's key `certificate`. OpenSSL is loaded only when one is needed."""
 
-from functools import lru_cache
+from functools import cache
 from typing import Any
 
 from sundog.errors import ConfigProblem
@@ -25,7 +25,7 @@ def create_pinned_context(path: str) -> Any:
         ) from None
 
 
-@lru_cache(maxsize=None)
+@cache
 def _get_shared_context(certificate: str) -> Any:
     """The context is cached, because creating it loads all certificates that this host trusts."""
     from sundog.net import pinned_tls, tls_contexts

@@ -5,7 +5,8 @@ a server that is down or broken. What it cannot see without a login is unknown, 
 """
 
 import time
-from typing import Any, Callable, NamedTuple, Optional
+from collections.abc import Callable
+from typing import Any, NamedTuple
 
 from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CertificateUntrusted, CheckFailed, CheckInconclusive
@@ -25,10 +26,10 @@ class _Rejection(NamedTuple):
     """A failed verification. It stands until `repeat_at`, or until the server shows another `certificate`."""
 
     reason: str
-    unavailable: Optional[Unavailability]
+    unavailable: Unavailability | None
     pause_s: float
     repeat_at: float
-    certificate: Optional[bytes] = None
+    certificate: bytes | None = None
 
 
 _rejections: dict[object, _Rejection] = {}  # by the monitor's parameters and zone

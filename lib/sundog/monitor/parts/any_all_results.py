@@ -1,6 +1,6 @@
 """Computes the result of an `any` or `all` monitor from the results of its members. Pure."""
 
-from typing import Mapping, Optional
+from collections.abc import Mapping
 
 from sundog._interfaces.monitor_type import load_monitor_type
 from sundog.config.model import Monitor
@@ -26,7 +26,7 @@ def combine_results(monitor: Monitor, members: Mapping[str, MemberResult]) -> Me
 
 def combine_unavailability(
     monitor: Monitor, members: Mapping[str, MemberResult], findings: Mapping[str, Unavailability]
-) -> Optional[Unavailability]:
+) -> Unavailability | None:
     """Return why clients cannot work, if the combination would be bad with each unavailable member counted as bad."""
     state, text = combine_results(
         monitor, {**members, **{name: ("bad", finding.detail) for name, finding in findings.items()}}

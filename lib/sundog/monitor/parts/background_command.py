@@ -4,7 +4,8 @@ import contextlib
 import os
 import signal
 import time
-from typing import Any, Optional, Sequence
+from collections.abc import Sequence
+from typing import Any
 
 from sundog.system import process
 from sundog.system.run_as_user import spawn_as
@@ -24,9 +25,9 @@ class BackgroundCommand:
     def __init__(self) -> None:
         self.pid = 0
         self._started_at = 0.0
-        self._last_status: Optional[int] = None
+        self._last_status: int | None = None
 
-    def check(self, user: Any, argv: Sequence[str]) -> Optional[int]:
+    def check(self, user: Any, argv: Sequence[str]) -> int | None:
         """Start the command unless it runs. Return its exit status if it has exited recently. Raises OSError."""
         is_new = not self.pid
         if is_new:

@@ -1,6 +1,6 @@
 """A minimal encoder and decoder for the tag-length-value format of LDAP (BER, X.690)."""
 
-from typing import Iterator
+from collections.abc import Iterator
 
 from sundog.messages import msg
 

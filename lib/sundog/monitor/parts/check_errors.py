@@ -1,7 +1,5 @@
 """The errors with which a monitor reports a bad or unknown result, and the quoting of server output in messages."""
 
-from typing import Optional, Union
-
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.system._known_secrets import remove_known
@@ -30,7 +28,7 @@ class CheckInconclusive(SundogError):
         remedy: str = "",
         silent: bool = False,
         tells: bool = False,
-        unavailable: Optional[UnavailableCode] = None,
+        unavailable: UnavailableCode | None = None,
     ) -> None:
         super().__init__(what, remedy)
         self.silent = silent
@@ -53,7 +51,7 @@ class CertificateUntrusted(SundogError):
     """Clients would not trust the server's certificate."""
 
 
-def quote_output(received: Union[bytes, str]) -> str:
+def quote_output(received: bytes | str) -> str:
     """Return server output quoted for a message: printable, shortened, and with secrets masked."""
     text = keep_start(received, _MAX_SCANNED_LENGTH)
     return f"'{shorten(masked(printable(remove_known(text)).strip()), MAX_QUOTE_LENGTH)}'"

@@ -8,8 +8,9 @@ import errno
 import io
 import socket
 import time
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
+from typing import Any
 
 from sundog._missing_facet import MissingFacet
 from sundog.errors import ConfigProblem
@@ -57,9 +58,9 @@ class CheckContext:
         self._clock = clock
         self._deadline = clock() + within_s
         self._warnings: list[str] = []
-        self.unavailable: Optional[Unavailability] = None
+        self.unavailable: Unavailability | None = None
         self.warning_code = ""  # from _warning_codes.py
-        self.reserve: Optional[ConnectionPool] = None
+        self.reserve: ConnectionPool | None = None
         self.verified = False  # whether the same check has been good before
         self.variables: Mapping[str, str] = {}  # for an operator's command
         #: Learns where a host name leads: the server that the check now waits for has one of these addresses.
@@ -151,7 +152,7 @@ class CheckContext:
             raise CheckInconclusive(describe_flood(describe_command(argv), result.argv), tells=True)
         return result
 
-    def run_in_background(self, argv: Sequence[str], user: str = "") -> Optional[int]:
+    def run_in_background(self, argv: Sequence[str], user: str = "") -> int | None:
         """Keep a command running until the group stops. Return its exit status if it has exited. Raises SundogError."""
         from sundog.monitor.parts.background_command import BackgroundCommand
 
@@ -343,7 +344,7 @@ class ServerConnection:
         try:
             with suppress(ConnectionError):  # the next read finds that the shell has ended
                 self._line.recv(1, socket.MSG_PEEK)
-        except socket.timeout:
+        except TimeoutError:
             raise name_lookup.ResolverSilent(self.host) from None
 
     def _connect(self, host: str, port: int) -> socket.socket:
@@ -469,11 +470,11 @@ class ServerConnection:
             )
         return data
 
-    def _run_with_timeout(self, act: Callable[[], Optional[bytes]]) -> bytes:
+    def _run_with_timeout(self, act: Callable[[], bytes | None]) -> bytes:
         try:
             self._line.settimeout(self.call.left_s(self.where, self.heard))
             return act() or b""
-        except (socket.timeout, CheckInconclusive):  # a driver's logout after a timeout must give the same result
+        except (TimeoutError, CheckInconclusive):  # a driver's logout after a timeout must give the same result
             raise self.call.unanswered(self.where, self.heard) from None
         except OSError as error:
             # TLS 1.3 refuses a client only after the handshake.
@@ -515,7 +516,7 @@ class ServerConnection:
         self._line.settimeout(self.call.left_s(self.where, self.heard))
         try:
             sock = context.wrap_socket(self._line, server_hostname=name or self.host)
-        except socket.timeout:
+        except TimeoutError:
             raise self.call.unanswered(self.where, self.heard) from None
         except ssl.SSLCertVerificationError as error:
             text = msg(

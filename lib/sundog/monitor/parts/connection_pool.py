@@ -1,7 +1,8 @@
 """Keeps database connections open between checks, so that a monitor still has one when the server has none free."""
 
 import threading
-from typing import Any, Hashable, Mapping, Optional
+from collections.abc import Hashable, Mapping
+from typing import Any
 
 
 class ConnectionPool:
@@ -59,6 +60,6 @@ class GroupConnectionPools:
             self._groups[name][1].release()
         self._groups = {name: same.get(name) or (watched, ConnectionPool()) for name, watched in groups.items()}
 
-    def of(self, group: str) -> Optional[ConnectionPool]:
+    def of(self, group: str) -> ConnectionPool | None:
         entry = self._groups.get(group)
         return entry[1] if entry else None

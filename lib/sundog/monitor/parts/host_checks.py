@@ -1,6 +1,6 @@
 """Helpers for host monitors: system commands under the monitor's timeout, kernel statistics and thresholds."""
 
-from typing import Optional, Sequence
+from collections.abc import Sequence
 
 from sundog.config.fields import DIGITS, Field, strangers
 from sundog.messages import msg
@@ -127,7 +127,7 @@ def tightest_limit(call: CheckContext, control: str, used: int, size: int) -> tu
     return used, size
 
 
-def list_pids(call: CheckContext, name: Optional[str] = None) -> list[str]:
+def list_pids(call: CheckContext, name: str | None = None) -> list[str]:
     """Return the pids in the monitor's zone or the global zone, optionally by program name. Raises
     `CheckInconclusive`.
     """
@@ -146,7 +146,7 @@ def list_pids(call: CheckContext, name: Optional[str] = None) -> list[str]:
     return result.out.split()
 
 
-def apply_thresholds(call: CheckContext, summary: str, value: int, warn: str, bad: Optional[str]) -> str:
+def apply_thresholds(call: CheckContext, summary: str, value: int, warn: str, bad: str | None) -> str:
     """Return the summary, and also warn with it if `value` reaches `warn`.
 
     Raises `CheckFailed` if `value` reaches `bad`.

@@ -4,7 +4,8 @@ A small table, `LineProtocol`, describes each protocol.
 """
 
 import re
-from typing import Any, Callable, NamedTuple, Optional
+from collections.abc import Callable
+from typing import Any, NamedTuple
 
 from sundog.errors import SundogError
 from sundog.messages import msg
@@ -108,7 +109,7 @@ def log_out(conn: ServerConnection, protocol: LineProtocol) -> None:
         pass  # the check has already succeeded
 
 
-def _classify_refusal(reply: bytes, protocol: LineProtocol) -> Optional[UnavailableCode]:
+def _classify_refusal(reply: bytes, protocol: LineProtocol) -> UnavailableCode | None:
     """Return "not-ready" if every client would get this reply."""
     return "not-ready" if reply.startswith(protocol.busy) and not _OF_ONE_CLIENT.search(reply) else None
 

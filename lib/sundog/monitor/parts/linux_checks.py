@@ -1,15 +1,13 @@
 """Helpers for the host monitors on Linux, which read /proc and /sys in place of running commands."""
 
-from typing import Callable, Optional, TypeVar
+from collections.abc import Callable
 
 from sundog.linux import host_statistics
 from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckInconclusive
 
-Reading = TypeVar("Reading")
 
-
-def read_linux(read: Callable[[], Reading]) -> Reading:
+def read_linux[Reading](read: Callable[[], Reading]) -> Reading:
     """Return what `read` finds in /proc or /sys. Raises `CheckInconclusive`."""
     try:
         return read()
@@ -19,7 +17,7 @@ def read_linux(read: Callable[[], Reading]) -> Reading:
         ) from None
 
 
-def list_linux_pids(name: Optional[str] = None) -> list[str]:
+def list_linux_pids(name: str | None = None) -> list[str]:
     """Return the pids of all processes but zombies, optionally by program name. Raises `CheckInconclusive`."""
     processes = read_linux(host_statistics.list_processes)
     return [str(process.pid) for process in processes if name in (None, process.name) and not process.is_zombie]

@@ -3,7 +3,7 @@
 import socket
 import threading
 import time
-from typing import Any, Optional
+from typing import Any
 
 from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckInconclusive
@@ -38,7 +38,7 @@ class _NameLookup(threading.Thread):
         self.lost_at = time.monotonic() + patience_s
         self._endpoint = host, port
         self.entries: list[Any] = []
-        self.error: Optional[Exception] = None
+        self.error: Exception | None = None
 
     def run(self) -> None:
         try:

@@ -1,7 +1,6 @@
 """ONC RPC over TCP (RFC 5531), and the XDR that NFS needs (RFC 4506)."""
 
 import os
-from typing import Optional
 
 from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, wrong_protocol_error
@@ -51,7 +50,7 @@ def call_procedure(
     version: int,
     procedure: int,
     arguments: bytes = b"",
-    uid: Optional[int] = None,
+    uid: int | None = None,
 ) -> XdrReader:
     """Call a procedure and return a reader for its results. `uid` is used as both the user ID and the group ID."""
     xid = os.urandom(4)

@@ -4,8 +4,8 @@ import contextlib
 import json
 import os
 import time
+from collections.abc import Sequence
 from itertools import combinations
-from typing import Optional, Sequence
 
 from sundog.atomic_files import write_atomically
 from sundog.messages import msg
@@ -43,7 +43,7 @@ def record_sample(pool: str, now: float, used: int) -> list[Sample]:
     return samples
 
 
-def seconds_until_full(samples: Sequence[Sample], available: int) -> Optional[float]:
+def seconds_until_full(samples: Sequence[Sample], available: int) -> float | None:
     """Return the seconds until the pool is full; None if it does not grow steadily or there are too few samples."""
     slopes = sorted((b[1] - a[1]) / (b[0] - a[0]) for a, b in combinations(samples, 2) if b[0] > a[0])
     if len(samples) < MIN_SAMPLES or not slopes:

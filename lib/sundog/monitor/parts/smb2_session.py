@@ -3,8 +3,8 @@ limits.
 """
 
 import io
+from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import Iterator
 
 from smb.smb_structs import OperationFailure, ProtocolError
 from smb.SMBConnection import SMBConnection

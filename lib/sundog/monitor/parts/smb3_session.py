@@ -5,8 +5,9 @@ that it keeps to the monitor's time and size limits and can connect from inside 
 """
 
 import uuid
+from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import Any, Iterator
+from typing import Any
 
 from smbprotocol import session as login
 from smbprotocol.connection import Connection

@@ -10,7 +10,7 @@ import math
 import os
 import signal
 import socket
-from typing import Sequence
+from collections.abc import Sequence
 
 from sundog.monitor.parts.name_lookup import SHELL_LOOKUP, is_name
 from sundog.system import process

@@ -8,8 +8,8 @@ room for a node that the server does not know yet, as after the restart of a wit
 import ipaddress
 import threading
 from collections import Counter
+from collections.abc import Callable, Iterable
 from functools import lru_cache
-from typing import Callable, Iterable
 
 ListAddresses = Callable[[], Iterable[str]]
 

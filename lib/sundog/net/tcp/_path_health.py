@@ -9,7 +9,7 @@ A server of an earlier release answers ECHO with a short refusal, so only the di
 """
 
 import threading
-from typing import Iterable, Optional
+from collections.abc import Iterable
 
 from sundog.messages import msg
 
@@ -45,7 +45,7 @@ class PathHealth:
             self._under_test.update(new)
         return new
 
-    def record_test(self, address: str, is_lossy: Optional[bool]) -> bool:
+    def record_test(self, address: str, is_lossy: bool | None) -> bool:
         """Return whether to test the address again. None means that the server was not reached, and changes nothing."""
         with self._lock:
             if is_lossy:

@@ -2,7 +2,8 @@
 
 import asyncio
 import resource
-from typing import Any, Awaitable, TypeVar
+from collections.abc import Awaitable
+from typing import Any, TypeVar
 
 from sundog.messages import msg
 from sundog.net.tcp._admission import Admission, ListAddresses

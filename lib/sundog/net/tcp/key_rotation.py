@@ -8,7 +8,7 @@ A quorum device has one key at a time: a quorum disk is relabelled, and a witnes
 """
 
 import asyncio
-from typing import Iterable
+from collections.abc import Iterable
 
 from sundog.net.key_files import ClusterKey, accepted_keys
 from sundog.net.tcp import node_tls
@@ -41,7 +41,7 @@ async def query_key_state(endpoints: Iterable[tuple[str, int]], key: bytes, new:
     for address, port in endpoints:
         try:
             return await asyncio.wait_for(_query_address(address, port, key, new), _TIMEOUT_S)
-        except (OSError, asyncio.TimeoutError, asyncio.IncompleteReadError):
+        except (TimeoutError, OSError, asyncio.IncompleteReadError):
             continue
     return SILENT
 

@@ -12,7 +12,8 @@ covers the certificate that it sees, which rules out a man in the middle.
 import asyncio
 import hashlib
 import ssl
-from typing import Any, Callable, Optional
+from collections.abc import Callable
+from typing import Any
 
 from sundog.net.tcp.certificate import TemporaryCertificate, unverified_client_context
 from sundog.net.tcp.key_proofs import SIZE as SIZE
@@ -96,7 +97,7 @@ async def accept_tls(
 
 async def request_tls(
     reader: asyncio.StreamReader, writer: asyncio.StreamWriter, key: bytes, challenge_bytes: bytes, digest: bytes
-) -> Optional[TlsStream]:
+) -> TlsStream | None:
     """Run the client's handshake, verify the server and request `digest`. Return None if the server has another key."""
     writer.write(TLS_REQUEST + build_proof(key, challenge_bytes, TLS_REQUEST))
     stream = TlsStream(reader, writer, unverified_client_context(), server=False)

@@ -23,7 +23,6 @@ import os
 import struct
 from binascii import hexlify
 from dataclasses import replace
-from typing import Optional
 
 from sundog._cautions import costing_a_vote
 from sundog.core._note_sections import find_ledger
@@ -75,18 +74,18 @@ class QuorumDiskClient(QuorumDeviceClient):
         self.cluster = cluster_id(cluster)
         self.nodes = nodes
         self.store_id = ""
-        self._fd: Optional[int] = None
+        self._fd: int | None = None
         self._label_raw = b""
         self._slots: tuple[str, ...] = ()
         self._sequence = 0
         self._first_sequence = 0  # the first one written since the device was opened
         self._whole_sequence = 0  # that of the newest slot that omits no ledger
-        self._own_block: Optional[Block] = None  # the newest block in this node's slots
+        self._own_block: Block | None = None  # the newest block in this node's slots
         self._written = [0, 0]  # the sequence that was last written to each slot since the device was opened
         self._flushed = [0, 0]  # the same of the writes that survive a power failure of the disk
         self._slot_cache: dict[tuple[str, int], tuple[bytes, int, Block]] = {}
 
-    def exchange(self, block: Optional[Block]) -> tuple[Block, ...]:
+    def exchange(self, block: Block | None) -> tuple[Block, ...]:
         """Write `block` durably to this node's older slot, then return every node's newest intact block.
 
         With None, only read.
@@ -139,7 +138,7 @@ class QuorumDiskClient(QuorumDeviceClient):
             self.close()
             raise
 
-    def _read_label(self) -> Optional[QuorumDiskLabel]:
+    def _read_label(self) -> QuorumDiskLabel | None:
         """Read the label. Return None if the partition is blank or the label is torn. Raises `DiskUnusable`."""
         self._label_raw = self._pread(IO_UNIT_BYTES, 0)
         seen = disk_label.parse_label(self._label_raw)
@@ -328,7 +327,7 @@ class QuorumDiskClient(QuorumDeviceClient):
             return int(_SLOT_HEAD.unpack(head)[2]) < self._flushed[self._sequence % 2]
         return not head.strip(b"\0")
 
-    def _read_newest(self, name: str) -> Optional[tuple[int, Block]]:
+    def _read_newest(self, name: str) -> tuple[int, Block] | None:
         """Return (sequence, block) of the newer intact slot of node `name`."""
         first = last = self._read_both_slots(name)
         slots, torn = self._parse_slots(name, first)
@@ -356,7 +355,7 @@ class QuorumDiskClient(QuorumDeviceClient):
             slot is None and half.strip(b"\0") for slot, half in zip(parsed, halves)
         )
 
-    def _read_slot(self, name: str, side: int, raw: bytes) -> Optional[tuple[int, Block]]:
+    def _read_slot(self, name: str, side: int, raw: bytes) -> tuple[int, Block] | None:
         """Return (sequence, block) if the slot is intact and was written by node `name`, else None."""
         cached = self._slot_cache.get((name, side))
         if cached and raw.startswith(cached[0]):
@@ -423,7 +422,7 @@ def _omits_ledger(block: Block) -> bool:
     return block.ledger is None and block.bal != NO_BALLOT and block.note is not None and bool(block.note.sections)
 
 
-def _join_slots(slots: list[tuple[int, Block]]) -> Optional[tuple[int, Block]]:
+def _join_slots(slots: list[tuple[int, Block]]) -> tuple[int, Block] | None:
     """Return the newest of one node's slots with its ledger, or None if neither has that ledger."""
     sequence, block = max(slots, key=lambda slot: slot[0])
     if not _omits_ledger(block):
@@ -432,7 +431,7 @@ def _join_slots(slots: list[tuple[int, Block]]) -> Optional[tuple[int, Block]]:
     return None if ledger is None else (sequence, block.with_ledger(ledger))
 
 
-def _fit_note(block: Block) -> Optional[bytes]:
+def _fit_note(block: Block) -> bytes | None:
     """Encode the block with as much of its note as fits. Return None unless the frames for a lease fit."""
     if block.note is None:
         return None
@@ -446,7 +445,7 @@ def _fit_note(block: Block) -> Optional[bytes]:
     return next((packed for packed in encodings if len(packed) <= _BLOCK_BYTES), None)
 
 
-def _needs_flush(previous: Optional[Block], block: Block) -> bool:
+def _needs_flush(previous: Block | None, block: Block) -> bool:
     """Return whether the block must be flushed: a leader's write, a new ballot or a new ledger, but no mere
     heartbeat.
     """

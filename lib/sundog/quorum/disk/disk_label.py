@@ -11,7 +11,7 @@ import hashlib
 import hmac
 import json
 import struct
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog.net.frame import cluster_id, mac
 from sundog.net.key_files import accepted_keys
@@ -68,7 +68,7 @@ class RawLabel(NamedTuple):
         return QuorumDiskLabel(self.name, str(plain["life"]), tuple(plain["slots"]))
 
 
-def parse_label(raw: bytes) -> Optional[RawLabel]:
+def parse_label(raw: bytes) -> RawLabel | None:
     """Parse the first bytes of a partition. Return None if they hold no Sundog label."""
     if len(raw) < SIZE or raw[:_MAGIC_PREFIX_BYTES] != _MAGIC[:_MAGIC_PREFIX_BYTES]:
         return None

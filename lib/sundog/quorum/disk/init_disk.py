@@ -6,7 +6,6 @@ Existing contents are overwritten only if the operator names their kind with --f
 import hashlib
 import os
 import time
-from typing import Optional
 
 from sundog._cautions import costing_a_vote, stopping_groups
 from sundog.core.messages.frames import Block
@@ -31,7 +30,7 @@ _WATCHED_BYTES = IO_UNIT_BYTES + 128 * 2 * SLOT_BYTES  # the slots of the larges
 IDLE_S = 8.0
 
 
-def identify_contents(device: str, cluster: str, key: bytes) -> Optional[PartitionContents]:
+def identify_contents(device: str, cluster: str, key: bytes) -> PartitionContents | None:
     """Return the partition's contents, Sundog labels included, as seen from `cluster`; None if blank.
 
     Raises OSError.
@@ -68,7 +67,7 @@ def read_store_id(device: str, cluster: str, key: bytes) -> str:
 
 def inspect(
     device: str, cluster: str, nodes: tuple[str, ...], key: bytes
-) -> tuple[Optional[PartitionContents], Optional[tuple[Block, ...]]]:
+) -> tuple[PartitionContents | None, tuple[Block, ...] | None]:
     """Return the partition's contents, and its blocks if they belong to this cluster and key. Nothing is written.
 
     Raises `DiskUnusable` if the partition cannot be labelled at all, and `DiskFailed`.
@@ -159,13 +158,13 @@ def _is_own_label(label: disk_label.RawLabel, cluster: str, key: bytes) -> bool:
     return label.name == cluster and label.is_signed_with(key)
 
 
-def _read_label(device: str) -> Optional[disk_label.RawLabel]:
+def _read_label(device: str) -> disk_label.RawLabel | None:
     return disk_label.parse_label(_read(device, IO_UNIT_BYTES))
 
 
 def _describe_contents(
-    device: str, cluster: str, key: bytes, label: Optional[disk_label.RawLabel]
-) -> Optional[PartitionContents]:
+    device: str, cluster: str, key: bytes, label: disk_label.RawLabel | None
+) -> PartitionContents | None:
     if label is None:
         return detect_contents(device)
     text = (

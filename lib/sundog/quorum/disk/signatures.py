@@ -8,7 +8,8 @@ sys/fs/pc_label.h.
 import os
 import re
 import struct
-from typing import Callable, NamedTuple, Optional
+from collections.abc import Callable
+from typing import NamedTuple
 
 from sundog.messages import msg
 
@@ -36,7 +37,7 @@ class PartitionContents(NamedTuple):
     text: str
 
 
-def detect_contents(device: str) -> Optional[PartitionContents]:
+def detect_contents(device: str) -> PartitionContents | None:
     """Identify contents other than a Sundog label. Return None if the scanned area is blank. Raises OSError."""
     fd = os.open(device, os.O_RDONLY | os.O_CLOEXEC)
     try:
@@ -89,11 +90,11 @@ def read_first_bytes(device: str, size: int) -> bytes:
         os.close(fd)
 
 
-def _detect_pool(raw: bytes) -> Optional[PartitionContents]:
+def _detect_pool(raw: bytes) -> PartitionContents | None:
     return _detect_zfs_label(raw) or _detect_zfs_label(raw[_ZFS_LABEL:])
 
 
-def _detect_zfs_label(raw: bytes) -> Optional[PartitionContents]:
+def _detect_zfs_label(raw: bytes) -> PartitionContents | None:
     """Detect a vdev label: 8 KiB blank, boot header, name-value pairs at 16 KiB, a ring of uberblocks at 128 KiB."""
     ring = range(_UBERBLOCKS_AT, min(_ZFS_LABEL, len(raw)) - 8, _UBERBLOCK_STEP)
     if not any(
@@ -126,14 +127,14 @@ def _nvlist_value(raw: bytes, key: bytes, kind: int) -> bytes:
     return b"" if at < 0 else raw[at + len(mark) :]
 
 
-def _detect_ufs(raw: bytes) -> Optional[PartitionContents]:
+def _detect_ufs(raw: bytes) -> PartitionContents | None:
     """Detect the superblock in sector 16. Its magic number is near the end, in the byte order of the creating host."""
     magic = raw[_UFS_AT + _UFS_MAGIC_AT : _UFS_AT + _UFS_MAGIC_AT + 4]
     known = [struct.pack(order + "I", number) for number in _UFS_MAGICS for order in "<>"]
     return PartitionContents("ufs", msg("a UFS file system")) if magic in known else None
 
 
-def _detect_efi(raw: bytes) -> Optional[PartitionContents]:
+def _detect_efi(raw: bytes) -> PartitionContents | None:
     at = next((at for at in (_SECTOR, 4096) if raw[at : at + 8] == b"EFI PART"), None)
     return (
         None
@@ -142,7 +143,7 @@ def _detect_efi(raw: bytes) -> Optional[PartitionContents]:
     )
 
 
-def _detect_vtoc(raw: bytes) -> Optional[PartitionContents]:
+def _detect_vtoc(raw: bytes) -> PartitionContents | None:
     """Detect a VTOC label, which is in sector 0 of a SPARC disk and in sector 1 of an x86 Solaris partition."""
     for at in (0, _SECTOR):
         sector = raw[at : at + _SECTOR]
@@ -166,12 +167,12 @@ def _has_valid_checksum(sector: bytes) -> bool:
     return total == 0
 
 
-def _detect_pcfs(raw: bytes) -> Optional[PartitionContents]:
+def _detect_pcfs(raw: bytes) -> PartitionContents | None:
     fat = raw[54:57] == b"FAT" or raw[82:87] == b"FAT32"
     return PartitionContents("pcfs", msg("a PC (FAT) file system")) if fat and raw[510:512] == b"\x55\xaa" else None
 
 
-def _detect_fdisk(raw: bytes) -> Optional[PartitionContents]:
+def _detect_fdisk(raw: bytes) -> PartitionContents | None:
     return (
         PartitionContents("fdisk", msg("an fdisk partition table: this is a whole disk"))
         if raw[510:512] == b"\x55\xaa"
@@ -179,14 +180,14 @@ def _detect_fdisk(raw: bytes) -> Optional[PartitionContents]:
     )
 
 
-def _detect_hsfs(raw: bytes) -> Optional[PartitionContents]:
+def _detect_hsfs(raw: bytes) -> PartitionContents | None:
     return (
         PartitionContents("hsfs", msg("a High Sierra (ISO 9660) file system")) if raw[32769:32774] == b"CD001" else None
     )
 
 
 # The order matters: a pool or file system in a slice at the start of the disk also contains the disk's own label.
-_DETECTORS: tuple[Callable[[bytes], Optional[PartitionContents]], ...] = (
+_DETECTORS: tuple[Callable[[bytes], PartitionContents | None], ...] = (
     _detect_pool,
     _detect_ufs,
     _detect_hsfs,

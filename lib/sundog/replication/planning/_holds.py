@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from itertools import islice
-from typing import Iterable, Mapping
 
 from sundog.replication._user_hold import UserHold
 from sundog.replication.model import Manifest

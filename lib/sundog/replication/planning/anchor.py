@@ -7,7 +7,7 @@ either of them is no longer the one that was replicated.
 
 from __future__ import annotations
 
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog.messages import msg
 from sundog.replication.model import Dataset, PlanRefused, PoolView, RefusalCode, SetProperties
@@ -21,7 +21,7 @@ class SourceAnchor(NamedTuple):
     snapshot: int  # 0 before the first round
 
 
-def read_anchor(view: PoolView) -> Optional[SourceAnchor]:
+def read_anchor(view: PoolView) -> SourceAnchor | None:
     """Return the stored anchor. It has a meaning only while the record is that of a source."""
     root, _, snapshot = store_properties(view).get(ANCHOR_PROPERTY, "").partition(",")
     return SourceAnchor(int(root), int(snapshot)) if root.isdecimal() and snapshot.isdecimal() else None
@@ -65,7 +65,7 @@ def require_anchor(view: PoolView, remedy: str) -> None:
         )
 
 
-def _find_root(view: PoolView) -> Optional[Dataset]:
+def _find_root(view: PoolView) -> Dataset | None:
     return next((each for each in view.live.datasets if each.name == view.live.root), None)
 
 

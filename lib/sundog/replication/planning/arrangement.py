@@ -7,7 +7,7 @@ empty snapshots of a user after it, is its holder. All other working datasets ar
 
 from __future__ import annotations
 
-from typing import Callable, Collection, Mapping, Optional
+from collections.abc import Callable, Collection, Mapping
 
 from sundog.messages import msg
 from sundog.replication.model import (
@@ -218,7 +218,7 @@ def _find_misplaced_origins(
     for recorded in record.datasets:
         claims.update((each.name, recorded.name) for each in inventory.find(recorded.tip))
 
-    def claim(name: str, stop: Optional[int]) -> bool:
+    def claim(name: str, stop: int | None) -> bool:
         """Claim the snapshots back to `stop`, if that can be reached. Without one, claim all that are free."""
         chain: list[str] = []
         place = _previous(inventory, SnapshotPlace(holders[name], len(holders[name].snapshots)))
@@ -237,7 +237,7 @@ def _find_misplaced_origins(
     return [each for name, each in holders.items() if each.origin is not None and claims.get(each.origin) == name]
 
 
-def _previous(inventory: PoolInventory, place: SnapshotPlace) -> Optional[SnapshotPlace]:
+def _previous(inventory: PoolInventory, place: SnapshotPlace) -> SnapshotPlace | None:
     if place.number:
         return SnapshotPlace(place.dataset, place.number - 1)
     return inventory.origin_of(place.dataset)

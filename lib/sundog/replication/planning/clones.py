@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Iterable, Mapping
 from graphlib import CycleError, TopologicalSorter
-from typing import Iterable, Mapping, Optional
 
 from sundog.replication.model import (
     ClearProperty,
@@ -36,7 +36,7 @@ def mark_as_scratch(datasets: Iterable[Dataset]) -> list[PlanStep]:
 
 
 def branch_off(
-    inventory: PoolInventory, places: Mapping[str, Optional[SnapshotPlace]], holders: Mapping[str, Dataset]
+    inventory: PoolInventory, places: Mapping[str, SnapshotPlace | None], holders: Mapping[str, Dataset]
 ) -> list[PlanStep]:
     """Give each of `places` that has no holder yet a staged dataset which ends with that snapshot. Nothing is copied.
 
@@ -126,7 +126,7 @@ def _is_above_its_origin(dataset: Dataset) -> bool:
     return dataset.origin is not None and dataset.origin.count("/") > dataset.name.count("/")
 
 
-def can_move_below(dataset: Dataset, parent: Optional[Dataset]) -> bool:
+def can_move_below(dataset: Dataset, parent: Dataset | None) -> bool:
     """ZFS does not move an encrypted dataset out of its encryption root. It has to branch off in the new place."""
     if dataset.encryption_root in (None, dataset.name):
         return True
@@ -135,7 +135,7 @@ def can_move_below(dataset: Dataset, parent: Optional[Dataset]) -> bool:
     return parent.name == parent_of(dataset.name) or parent.encryption_root == dataset.encryption_root
 
 
-def can_branch_below(inventory: PoolInventory, dataset: Dataset, parent: Optional[Dataset]) -> bool:
+def can_branch_below(inventory: PoolInventory, dataset: Dataset, parent: Dataset | None) -> bool:
     """Tell whether a clone of `dataset` below `parent` could be promoted as far as may be needed.
 
     ZFS refuses if the first dataset in the line of origins inherits its key, and `parent` has another one. That happens

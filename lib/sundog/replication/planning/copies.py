@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Optional
-
 from sundog.replication.model import BranchPoint, CopySummary, Manifest, PoolView, Round, RoundOrder, Snapshot
 from sundog.replication.planning.anchor import has_lost_anchor
 from sundog.replication.planning.arrangement import has_complete_round
@@ -32,7 +30,7 @@ def _descends_from(later: Round, earlier: Round) -> bool:
     return any(each.timeline == earlier.timeline and each.txg >= earlier.txg for each in ends)
 
 
-def latest_round_snapshot(view: PoolView) -> Optional[Snapshot]:
+def latest_round_snapshot(view: PoolView) -> Snapshot | None:
     snapshots = next((each.snapshots for each in view.live.datasets if each.name == view.live.root), ())
     return next(filter(is_round_snapshot, reversed(snapshots)), None)
 

@@ -6,7 +6,7 @@ it may have been in use after another host took over from it.
 
 from __future__ import annotations
 
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog.replication.model import BranchPoint, PoolView, Round, SetProperties
 from sundog.replication.planning.copies import describe_copy
@@ -22,7 +22,7 @@ class StartMark(NamedTuple):
     time: int = 0  # seconds since 1970; only displayed
 
 
-def list_timelines(view: PoolView, latest: Optional[Round]) -> list[BranchPoint]:
+def list_timelines(view: PoolView, latest: Round | None) -> list[BranchPoint]:
     """Return the copy's last round on each of its timelines, newest first. A source's own may have txg 0."""
     record = read_record(view)
     start = record.round if record is not None and record.is_source else None

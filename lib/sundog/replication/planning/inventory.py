@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import Iterable, Iterator, NamedTuple, Optional
+from collections.abc import Iterable, Iterator
+from typing import NamedTuple
 
 from sundog.replication.model import Dataset, PoolView, Snapshot
 from sundog.replication.planning.names import KEPT_LEAF, STAGING_PREFIX, is_within, leaf_of, parent_of
@@ -74,7 +75,7 @@ class PoolInventory:
     def find(self, guid: int) -> list[SnapshotPlace]:
         return [SnapshotPlace(*each) for each in self._places.get(guid, ())]
 
-    def origin_of(self, dataset: Dataset) -> Optional[SnapshotPlace]:
+    def origin_of(self, dataset: Dataset) -> SnapshotPlace | None:
         """Return the origin of a clone, unless it is outside the view."""
         return self._origins.get(dataset.name)
 
@@ -94,7 +95,7 @@ class PoolInventory:
         """Return the GUIDs of these snapshots and of all before them, also across the origins of clones."""
         reached: dict[str, int] = {}
         for start in places:
-            place: Optional[SnapshotPlace] = start
+            place: SnapshotPlace | None = start
             while place is not None:
                 name = place.dataset.name
                 is_new = name not in reached

@@ -6,7 +6,7 @@ then branch off from it (clones.py), which copies nothing.
 
 from __future__ import annotations
 
-from typing import Callable, Collection
+from collections.abc import Callable, Collection
 
 from sundog.replication.model import (
     AbortReceive,

@@ -6,8 +6,8 @@ of a round has datasets of different instants, so its layout names the snapshots
 
 from __future__ import annotations
 
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from typing import Mapping, Optional, Sequence
 
 from sundog.messages import msg
 from sundog.replication.model import Dataset, PlanRefused, PlanStep, PoolView, RefusalCode, Tree
@@ -55,7 +55,7 @@ def save_layout(inventory: PoolInventory, top: str) -> list[PlanStep]:
     return write_record(_as_store(inventory, top), CompletionRecord(datasets=_derive_layout(inventory, top)))
 
 
-def read_saved_layout(inventory: PoolInventory, top: str) -> Optional[tuple[RecordedDataset, ...]]:
+def read_saved_layout(inventory: PoolInventory, top: str) -> tuple[RecordedDataset, ...] | None:
     record = read_record(_as_store(inventory, top))
     return None if record is None else record.datasets
 
@@ -79,7 +79,7 @@ def read_layout(inventory: PoolInventory, top: str) -> list[RecordedDataset]:
 
 def resolve_tips(
     inventory: PoolInventory, top: str, layout: Sequence[RecordedDataset], snapshot: str
-) -> Optional[tuple[RecordedDataset, ...]]:
+) -> tuple[RecordedDataset, ...] | None:
     """Return the layout with the tree's recursive `snapshot` for `PRESENT`, or None if that has yet to be taken."""
     guids = {
         name: each.guid
@@ -91,7 +91,7 @@ def resolve_tips(
     return None if any(each.tip == PRESENT for each in resolved) else resolved
 
 
-def read_times(inventory: PoolInventory, top: str) -> tuple[Optional[int], Optional[int]]:
+def read_times(inventory: PoolInventory, top: str) -> tuple[int | None, int | None]:
     """Return the time of the tree's last round or else first snapshot, and of the last one shared with the replica."""
     dataset = inventory.datasets[top]
     snapshots = [each for each in dataset.snapshots if not is_kept_snapshot(each)]
@@ -130,7 +130,7 @@ def _is_being_arranged(tree: Mapping[str, Dataset]) -> bool:
     )
 
 
-def _ends_with(dataset: Dataset, tip: Optional[int]) -> bool:
+def _ends_with(dataset: Dataset, tip: int | None) -> bool:
     """Tell whether the dataset has received nothing after `tip`. None stands for one that was created on this host."""
     for snapshot in filter(is_round_snapshot, reversed(dataset.snapshots)):
         if snapshot.guid == tip or snapshot.written != 0:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from typing import Container
+from collections.abc import Container
 
 from sundog.replication.model import Snapshot
 from sundog.replication.store import store_name

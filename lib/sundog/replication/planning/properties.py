@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Mapping
+from collections.abc import Mapping
 
 from sundog.replication.model import ClearProperty, Dataset, PlanStep, SetProperties, Tree
 from sundog.replication.planning.names import KEPT_PROPERTY, SCRATCH_PROPERTY, is_within

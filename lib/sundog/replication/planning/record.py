@@ -13,8 +13,9 @@ from __future__ import annotations
 import base64
 import json
 import zlib
+from collections.abc import Collection, Mapping
 from itertools import zip_longest
-from typing import Any, Collection, Mapping, NamedTuple, Optional
+from typing import Any, NamedTuple
 
 from sundog.messages import msg
 from sundog.records import dataclass
@@ -52,7 +53,7 @@ class RecordedDataset(NamedTuple):
 
     name: str
     tip: int
-    origin: Optional[int]
+    origin: int | None
     properties: Mapping[str, str]
 
 
@@ -67,7 +68,7 @@ class CompletionRecord:
     """
 
     is_source: bool = False
-    round: Optional[Round] = None
+    round: Round | None = None
     datasets: tuple[RecordedDataset, ...] = ()
     retired: frozenset[int] = frozenset()
     expected: frozenset[int] = frozenset()
@@ -98,7 +99,7 @@ def release_reserve(view: PoolView) -> list[PlanStep]:
     return [ClearProperty(view.store.root, RESERVE_PROPERTY)] if RESERVE_PROPERTY in store_properties(view) else []
 
 
-def read_record(view: PoolView) -> Optional[CompletionRecord]:
+def read_record(view: PoolView) -> CompletionRecord | None:
     properties = store_properties(view)
     if HEAD_PROPERTY not in properties:
         return None
@@ -135,7 +136,7 @@ def read_local_snapshots(view: PoolView) -> frozenset[int]:
     return frozenset(_decode_sections(properties, _list_references(properties))[SECTIONS.index("local")])
 
 
-def write_record(view: PoolView, record: CompletionRecord, local: Optional[Collection[int]] = None) -> list[PlanStep]:
+def write_record(view: PoolView, record: CompletionRecord, local: Collection[int] | None = None) -> list[PlanStep]:
     """Return the steps that replace the record, and the `local` snapshots if given. The last step commits both."""
     if has_foreign_store(view):
         raise PlanRefused(

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Mapping
+from collections.abc import Mapping
 
 from sundog.replication.model import Dataset, PlanStep, Rename
 from sundog.replication.planning.inventory import PoolInventory

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Iterable
+from collections.abc import Iterable
 
 from sundog.replication.model import Manifest, PoolView
 from sundog.replication.planning.names import is_round_snapshot

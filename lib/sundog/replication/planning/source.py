@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
-from typing import Collection, Iterable, NamedTuple, Optional, Sequence
+from typing import NamedTuple
 
 from sundog._cautions import interrupting_users
 from sundog.messages import msg
@@ -45,7 +46,7 @@ from sundog.replication.planning.record import CompletionRecord, read_local_snap
 
 class StreamSource(NamedTuple):
     snapshot: str
-    base: Optional[str]
+    base: str | None
     is_encrypted: bool
 
 
@@ -56,7 +57,7 @@ def plan_snapshot(view: PoolView, token: int, is_final: bool = False) -> Plan:
 
 
 def build_manifest(
-    view: PoolView, needed: Collection[int], token: Optional[int] = None, holds: Iterable[UserHold] = ()
+    view: PoolView, needed: Collection[int], token: int | None = None, holds: Iterable[UserHold] = ()
 ) -> Manifest:
     """Describe the latest round, and refuse a tree that cannot be replicated.
 
@@ -197,7 +198,7 @@ def listed_snapshots(manifest: Manifest) -> frozenset[int]:
     return frozenset(manifest.by_guid)
 
 
-def resolve_stream(manifest: Manifest, root: str, guid: int, base_guid: Optional[int]) -> StreamSource:
+def resolve_stream(manifest: Manifest, root: str, guid: int, base_guid: int | None) -> StreamSource:
     """Return the source's names for the stream that a standby asks for. Only the manifest's snapshots are sent."""
 
     def name_of(wanted: int) -> str:
@@ -263,7 +264,7 @@ def plan_prune(view: PoolView, keep: Collection[int], use_holds: bool = True) ->
     return Plan(is_last=True, cleanup=tuple(step for step, names in zip(steps, (hold, release, destroy)) if names))
 
 
-def _find_tip(snapshots: Sequence[Snapshot], name: str, required: Collection[int], may_skip: bool) -> Optional[int]:
+def _find_tip(snapshots: Sequence[Snapshot], name: str, required: Collection[int], may_skip: bool) -> int | None:
     """Return the number of the snapshot that stands for a dataset in the round `name`, if it has one.
 
     An empty snapshot is left out in favour of the round before, except the root's, whose GUID identifies the round.

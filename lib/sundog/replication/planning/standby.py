@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from dataclasses import replace
-from typing import Collection
 
 from sundog._cautions import interrupting_users
 from sundog.config.replica_fields import set_aside_command

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from dataclasses import replace
-from typing import Collection, Optional
 
 from sundog.messages import msg
 from sundog.replication.model import (
@@ -80,9 +80,7 @@ def plan_new_timeline(view: PoolView, token: int) -> Plan:
     return Plan((*commit, write_anchor(view, guid)), is_last=True)
 
 
-def _mark_as_source(
-    view: PoolView, record: CompletionRecord, local: Optional[Collection[int]] = None
-) -> list[PlanStep]:
+def _mark_as_source(view: PoolView, record: CompletionRecord, local: Collection[int] | None = None) -> list[PlanStep]:
     """The anchor precedes the commit, which would otherwise revive the anchor of an earlier time as the source."""
     *preparation, commit = write_record(view, record, local)
     return [*preparation, write_anchor(view, record.round.guid if record.round else 0), commit]

@@ -5,8 +5,8 @@ Datasets are matched by the GUIDs of their snapshots, and keep their present nam
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from dataclasses import replace
-from typing import Collection, Optional
 
 from sundog.replication.model import (
     AbortReceive,
@@ -58,7 +58,7 @@ class RoundTransfer:
         self.received = (expected | inventory.lineage_of_guids(record.retired)) - self._local
         self.is_diverged = record.round is not None and not is_proven_ancestor(record.round, manifest)
         self._barriers = self._list_barriers() if inventory.view.may_downgrade else set()
-        self.bases: dict[str, Optional[SnapshotPlace]] = {}
+        self.bases: dict[str, SnapshotPlace | None] = {}
         self.holders: dict[str, Dataset] = {}
         self.missing: dict[str, int] = {}  # the number of the first snapshot to receive
         self._protected = self.recorded | self.listed
@@ -136,7 +136,7 @@ class RoundTransfer:
             if self._is_foreign(each) and not (each.guid in self._local and name in self.inventory.working)
         }
 
-    def _find_usable(self, wanted: ManifestDataset, guid: int) -> Optional[SnapshotPlace]:
+    def _find_usable(self, wanted: ManifestDataset, guid: int) -> SnapshotPlace | None:
         """Return the best place of a snapshot from which `wanted` can go on."""
         parent = self._parent_of(wanted)
         places = [
@@ -149,7 +149,7 @@ class RoundTransfer:
         working = self.inventory.working
         return max(places, key=lambda each: (each.dataset.name in working, not each.later), default=None)
 
-    def _parent_of(self, wanted: ManifestDataset) -> Optional[Dataset]:
+    def _parent_of(self, wanted: ManifestDataset) -> Dataset | None:
         base = self.bases.get(parent_of(wanted.name))
         return base.dataset if base else None
 
@@ -158,7 +158,7 @@ class RoundTransfer:
         parent = self._parent_of(wanted)
         return not wanted.name or parent is None or can_move_below(place.dataset, parent)
 
-    def _find_base(self, wanted: ManifestDataset) -> tuple[Optional[SnapshotPlace], int]:
+    def _find_base(self, wanted: ManifestDataset) -> tuple[SnapshotPlace | None, int]:
         for number in reversed(range(len(wanted.snapshots))):
             base = self._find_usable(wanted, wanted.snapshots[number].guid)
             if base is not None:

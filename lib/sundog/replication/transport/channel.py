@@ -12,7 +12,7 @@ import ssl
 import struct
 import threading
 import time
-from typing import Callable, Optional
+from collections.abc import Callable
 
 from sundog.json_types import Plain
 from sundog.messages import msg, strerror
@@ -80,7 +80,7 @@ class PeerChannel:
         self._send(frame, None)
 
     def receive_message(
-        self, on_data: Optional[Callable[[memoryview], None]] = None, timeout_s: Optional[float] = None
+        self, on_data: Callable[[memoryview], None] | None = None, timeout_s: float | None = None
     ) -> Plain:
         """Return the next message. Data before it goes to `on_data`, in a buffer that is used again.
 
@@ -136,14 +136,14 @@ class PeerChannel:
         self.used_at = time.monotonic()
         return buffer
 
-    def _send(self, payload: "bytes | memoryview", timeout_s: Optional[float]) -> None:
+    def _send(self, payload: "bytes | memoryview", timeout_s: float | None) -> None:
         self._set_timeout(timeout_s)
         try:
             self._socket.sendall(payload)
         except OSError as error:
             raise ChannelBroken(describe_socket_error(error)) from error
 
-    def _set_timeout(self, timeout_s: Optional[float]) -> None:
+    def _set_timeout(self, timeout_s: float | None) -> None:
         if self._socket.gettimeout() != timeout_s:
             self._socket.settimeout(timeout_s)
 

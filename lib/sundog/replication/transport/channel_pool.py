@@ -4,7 +4,7 @@ import contextlib
 import socket
 import threading
 import time
-from typing import Callable, Iterable, Iterator, Optional
+from collections.abc import Callable, Iterable, Iterator
 
 from sundog.errors import SundogError
 from sundog.messages import join, msg
@@ -64,7 +64,7 @@ class PeerChannelPool:
                 self._idle.remove(entry)
                 entry[1].close()
 
-    def _take_idle(self, peer: ReplicaPeer) -> Optional[tuple[PeerChannel, str]]:
+    def _take_idle(self, peer: ReplicaPeer) -> tuple[PeerChannel, str] | None:
         self.close_idle()
         with self._lock:
             for entry in reversed(self._idle):
@@ -103,7 +103,7 @@ class PeerChannelPool:
         finally:
             self.paths.end_tests(address)
 
-    def _is_lossy(self, address: str, port: int) -> Optional[bool]:
+    def _is_lossy(self, address: str, port: int) -> bool | None:
         try:
             with contextlib.closing(self._open(address, port)) as channel:
                 channel.send_message(_path_health.ECHO)

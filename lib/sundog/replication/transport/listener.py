@@ -7,7 +7,8 @@ import select
 import socket
 import threading
 import time
-from typing import AbstractSet, Callable
+from collections.abc import Callable
+from collections.abc import Set as AbstractSet
 
 from sundog.errors import SundogError
 from sundog.messages import strerror

@@ -2,7 +2,7 @@
 
 import threading
 import time
-from typing import Callable, Optional
+from collections.abc import Callable
 
 #: Time without traffic is credited up to this length, so that a small round is not slowed down.
 BURST_S = 0.1
@@ -16,7 +16,7 @@ class StreamRateLimiter:
 
     def __init__(self, limit: int = 0, clock: Callable[[], float] = time.monotonic) -> None:
         self.limit = limit
-        self.shares_with: Optional[StreamRateLimiter] = None  # the limiter whose bucket is used instead
+        self.shares_with: StreamRateLimiter | None = None  # the limiter whose bucket is used instead
         self._clock = clock
         self._lock = threading.Lock()
         self._paid_until = float("-inf")

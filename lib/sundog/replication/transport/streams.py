@@ -9,7 +9,7 @@ import os
 import select
 import threading
 import time
-from typing import Callable, Optional
+from collections.abc import Callable
 
 from sundog.errors import NoThread
 from sundog.json_types import Plain
@@ -38,7 +38,7 @@ class _ZfsEnd:
     """Runs a transfer in a thread, and closes its descriptor afterwards."""
 
     def __init__(self, transfer: Transfer, fd: int) -> None:
-        self.error: Optional[Exception] = None
+        self.error: Exception | None = None
         self._thread = threading.Thread(target=self._run, args=(transfer, fd), daemon=True)
         try:
             self._thread.start()

@@ -9,7 +9,8 @@ So the probe looks at the stream from the snapshot to the dataset itself. Every 
 
 import struct
 import tempfile
-from typing import IO, Sequence
+from collections.abc import Sequence
+from typing import IO
 
 from sundog.replication.zfs.invocation import call_zfs_with_stream
 from sundog.system._scratch import find_scratch_directory

@@ -3,9 +3,9 @@
 import base64
 import tempfile
 from collections import defaultdict
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import partial
-from typing import Callable, Optional, Sequence
 
 from sundog.errors import SundogError
 from sundog.messages import msg
@@ -51,7 +51,7 @@ class CommandZfs:
         self._resuming_pools: set[str] = set()
         self._pool_versions: dict[str, int] = {}
         #: By dataset: the GUID of the latest snapshot, and `written`, when it was last found to be unchanged.
-        self._unchanged: dict[str, tuple[int, Optional[int]]] = {}
+        self._unchanged: dict[str, tuple[int, int | None]] = {}
 
     @property
     def capabilities(self) -> ZfsCapabilities:
@@ -118,11 +118,11 @@ class CommandZfs:
         output = call_zfs("read", dataset, "get", "-Hp", "-o", "value", "used,available,usedbysnapshots", dataset)
         return DatasetSpace(*(int(value) if value.isdigit() else 0 for value in output.split()))
 
-    def create(self, dataset: str, properties: Optional[Properties] = None) -> None:
+    def create(self, dataset: str, properties: Properties | None = None) -> None:
         options = _property_options({"canmount": "off", **(properties or {})})
         call_zfs("create", dataset, "create", *options, check_name(dataset))
 
-    def snapshot(self, snapshot: str, *, recursive: bool = False, properties: Optional[Properties] = None) -> None:
+    def snapshot(self, snapshot: str, *, recursive: bool = False, properties: Properties | None = None) -> None:
         options = [*(["-r"] if recursive else []), *_property_options(properties or {})]
         call_zfs("create the snapshot", snapshot, "snapshot", *options, check_name(snapshot, "@"))
 
@@ -254,7 +254,7 @@ class CommandZfs:
                 if root not in zoned or error.failure in _POOL_FAILURES:  # a zone loads its own keys
                     raise
 
-    def send_size(self, request: SendRequest) -> Optional[int]:
+    def send_size(self, request: SendRequest) -> int | None:
         # illumos has no dry run from a bookmark.
         if not self.capabilities.can_estimate_size or "#" in (request.base or ""):
             return None
@@ -310,9 +310,9 @@ class CommandZfs:
         fd: int,
         is_cancelled: IsCancelled = never_cancelled,
         *,
-        origin: Optional[str] = None,
+        origin: str | None = None,
         guid: int = 0,
-        raw_properties: Optional[Properties] = None,
+        raw_properties: Properties | None = None,
     ) -> None:
         options = ["-u"]
         if self._dialect.is_solaris:

@@ -4,8 +4,9 @@ import contextlib
 import ctypes
 import errno
 import os
+from collections.abc import Iterator, Mapping, Sequence
 from ctypes import POINTER, byref, c_char_p, c_int, c_uint, c_uint64, c_void_p
-from typing import Any, Iterator, Mapping, Optional, Sequence
+from typing import Any
 
 from sundog.messages import msg
 from sundog.replication.zfs.interface import Properties
@@ -112,15 +113,15 @@ class CtypesBinding:
     def rollback_to(self, dataset: str, snapshot: str) -> None:
         _check(self._core.lzc_rollback_to(_encode(dataset), _encode(snapshot)))
 
-    def send_space(self, snapshot: str, base: Optional[str], flags: Sequence[str]) -> int:
+    def send_space(self, snapshot: str, base: str | None, flags: Sequence[str]) -> int:
         size = c_uint64()
         _check(self._core.lzc_send_space(_encode(snapshot), _encode(base), _combine(flags), byref(size)))
         return size.value
 
-    def send(self, snapshot: str, base: Optional[str], fd: int, flags: Sequence[str]) -> None:
+    def send(self, snapshot: str, base: str | None, fd: int, flags: Sequence[str]) -> None:
         _check(self._core.lzc_send(_encode(snapshot), _encode(base), fd, _combine(flags)))
 
-    def receive_resumable(self, snapshot: str, origin: Optional[str], fd: int) -> None:
+    def receive_resumable(self, snapshot: str, origin: str | None, fd: int) -> None:
         # Neither `force` nor `raw` is set. The kernel sees in the stream itself whether it is raw.
         _check(self._core.lzc_receive_resumable(_encode(snapshot), None, _encode(origin), False, False, fd))
 
@@ -157,7 +158,7 @@ def _load_libraries() -> tuple[ctypes.CDLL, ctypes.CDLL]:
     raise OSError(errno.ENOENT, msg("this host has no libzfs_core"))
 
 
-def _encode(text: Optional[str]) -> Optional[bytes]:
+def _encode(text: str | None) -> bytes | None:
     return None if text is None else os.fsencode(text)
 
 

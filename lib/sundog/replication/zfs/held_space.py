@@ -1,8 +1,8 @@
 """Estimates how much deleted or overwritten data Sundog's snapshots hold in a tree."""
 
 from collections import defaultdict
+from collections.abc import Mapping
 from itertools import dropwhile
-from typing import Mapping
 
 from sundog.replication.planning.names import ROUND_SNAPSHOT
 from sundog.replication.zfs.invocation import call_zfs, check_name

@@ -11,8 +11,8 @@ import contextlib
 import json
 import os
 import re
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from typing import Mapping, Optional, Sequence
 
 from sundog import directories
 from sundog.atomic_files import write_atomically
@@ -71,7 +71,7 @@ def _with_stored_values(
     return replace(dataset, properties=properties, unknown_properties=frozenset(unknown))
 
 
-def _may_have_moved(name: str, noted: Optional[str], in_zones: Mapping[str, str]) -> bool:
+def _may_have_moved(name: str, noted: str | None, in_zones: Mapping[str, str]) -> bool:
     """A zone may change the mount point of a mounted dataset, except in its boot environments."""
     parent, _, leaf = name.rpartition("/")
     is_still_inherited = noted == "" and in_zones[name] == f"{in_zones.get(parent)}/{leaf}"

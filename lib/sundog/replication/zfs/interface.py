@@ -7,7 +7,8 @@ change is on disk when its call returns. No call mounts or shares a file system 
 from __future__ import annotations
 
 import enum
-from typing import Callable, Mapping, Optional, Protocol, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from typing import Protocol
 
 from sundog.errors import SundogError
 from sundog.records import dataclass
@@ -43,7 +44,7 @@ class ZfsFailure(str, enum.Enum):
 class ZfsError(SundogError):
     """An operation on `name` failed. Callers decide by `failure`; `said` has the words of ZFS for the operator."""
 
-    def __init__(self, failure: ZfsFailure, action: str, name: str, said: Optional[str] = None) -> None:
+    def __init__(self, failure: ZfsFailure, action: str, name: str, said: str | None = None) -> None:
         super().__init__(
             describe_failed_action(action, name),
             said=said,
@@ -79,9 +80,9 @@ class SendRequest:
     """
 
     snapshot: str
-    base: Optional[str]
+    base: str | None
     is_encrypted: bool
-    resume_token: Optional[str] = None
+    resume_token: str | None = None
 
 
 @dataclass(frozen=True)
@@ -126,10 +127,10 @@ class Zfs(Protocol):
 
     def read_space(self, dataset: str) -> DatasetSpace: ...
 
-    def create(self, dataset: str, properties: Optional[Properties] = None) -> None:
+    def create(self, dataset: str, properties: Properties | None = None) -> None:
         """Create a file system with canmount=off, to hold other datasets. Its parent must exist."""
 
-    def snapshot(self, snapshot: str, *, recursive: bool = False, properties: Optional[Properties] = None) -> None:
+    def snapshot(self, snapshot: str, *, recursive: bool = False, properties: Properties | None = None) -> None:
         """Take a snapshot with these user properties; if `recursive`, of all descendants at the same instant."""
 
     def destroy_snapshots(self, snapshots: Sequence[str]) -> None:
@@ -185,7 +186,7 @@ class Zfs(Protocol):
         A received dataset is its own encryption root. If it has no key location, that of its nearest ancestor is used.
         """
 
-    def send_size(self, request: SendRequest) -> Optional[int]:
+    def send_size(self, request: SendRequest) -> int | None:
         """Estimate the bytes of a stream, or return None if this platform cannot."""
 
     def send(self, request: SendRequest, fd: int, is_cancelled: IsCancelled = never_cancelled) -> None:
@@ -201,9 +202,9 @@ class Zfs(Protocol):
         fd: int,
         is_cancelled: IsCancelled = never_cancelled,
         *,
-        origin: Optional[str] = None,
+        origin: str | None = None,
         guid: int = 0,
-        raw_properties: Optional[Properties] = None,
+        raw_properties: Properties | None = None,
     ) -> None:
         """Create `snapshot` from the stream in a blocking pipe. Nothing is rolled back or overwritten.
 

@@ -3,7 +3,7 @@
 import re
 import signal
 import time
-from typing import Optional, Sequence
+from collections.abc import Sequence
 
 from sundog.messages import msg
 from sundog.replication.zfs.interface import IsCancelled, ZfsError, ZfsFailure
@@ -130,8 +130,8 @@ def call_zfs_with_stream(
     arguments: Sequence[str],
     is_cancelled: IsCancelled,
     *,
-    stdin: Optional[int] = None,
-    stdout: Optional[int] = None,
+    stdin: int | None = None,
+    stdout: int | None = None,
 ) -> None:
     """Run zfs on these descriptors, without a time limit."""
     kill_at = FOREVER
@@ -142,7 +142,7 @@ def call_zfs_with_stream(
             kill_at = min(kill_at, time.monotonic() + CANCEL_GRACE_S)
         return time.monotonic() >= kill_at
 
-    def start(argv: Sequence[str], _stdin: Optional[int], out: int, err: int) -> int:
+    def start(argv: Sequence[str], _stdin: int | None, out: int, err: int) -> int:
         return spawn(argv, stdin, out if stdout is None else stdout, err)
 
     if is_cancelled():

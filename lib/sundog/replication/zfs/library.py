@@ -7,7 +7,8 @@ a recursive snapshot, for which a command would have to list the descendants any
 import contextlib
 import dataclasses
 import errno
-from typing import Callable, Iterator, Mapping, Optional, Protocol, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Protocol
 
 from sundog.messages import msg, strerror
 from sundog.replication.zfs import mount_guard
@@ -84,11 +85,11 @@ class CoreBinding(Protocol):
 
     def rollback_to(self, dataset: str, snapshot: str) -> None: ...
 
-    def send_space(self, snapshot: str, base: Optional[str], flags: Sequence[str]) -> int: ...
+    def send_space(self, snapshot: str, base: str | None, flags: Sequence[str]) -> int: ...
 
-    def send(self, snapshot: str, base: Optional[str], fd: int, flags: Sequence[str]) -> None: ...
+    def send(self, snapshot: str, base: str | None, fd: int, flags: Sequence[str]) -> None: ...
 
-    def receive_resumable(self, snapshot: str, origin: Optional[str], fd: int) -> None:
+    def receive_resumable(self, snapshot: str, origin: str | None, fd: int) -> None:
         """Receive without force.
 
         lzc_receive must never be used: illumos has its arguments `force` and `raw` in the opposite order.
@@ -104,7 +105,7 @@ class LibraryZfs(CommandZfs):
     def capabilities(self) -> ZfsCapabilities:
         return dataclasses.replace(self._dialect.capabilities, implementation=self._core.name)
 
-    def snapshot(self, snapshot: str, *, recursive: bool = False, properties: Optional[Properties] = None) -> None:
+    def snapshot(self, snapshot: str, *, recursive: bool = False, properties: Properties | None = None) -> None:
         if recursive:
             super().snapshot(snapshot, recursive=True, properties=properties)
             return
@@ -164,7 +165,7 @@ class LibraryZfs(CommandZfs):
         with _translate_errors("roll back to", snapshot, _DEPENDENT_FAILURES):
             self._core.rollback_to(check_name(snapshot, "@").partition("@")[0], snapshot)
 
-    def send_size(self, request: SendRequest) -> Optional[int]:
+    def send_size(self, request: SendRequest) -> int | None:
         if request.resume_token:
             return super().send_size(request)
         with _translate_errors("estimate the size of", request.snapshot, _SEND_FAILURES):
@@ -190,9 +191,9 @@ class LibraryZfs(CommandZfs):
         fd: int,
         is_cancelled: IsCancelled = never_cancelled,
         *,
-        origin: Optional[str] = None,
+        origin: str | None = None,
         guid: int = 0,
-        raw_properties: Optional[Properties] = None,
+        raw_properties: Properties | None = None,
     ) -> None:
         if not self._can_save_partial_state(check_name(snapshot, "@")):
             super().receive(snapshot, fd, is_cancelled, origin=origin, guid=guid, raw_properties=raw_properties)
@@ -205,7 +206,7 @@ class LibraryZfs(CommandZfs):
 def _translate_errors(
     action: str,
     name: str,
-    special: Optional[Mapping[int, ZfsFailure]] = None,
+    special: Mapping[int, ZfsFailure] | None = None,
     is_cancelled: IsCancelled = never_cancelled,
 ) -> Iterator[None]:
     if is_cancelled():

@@ -11,7 +11,9 @@ that note and restores them.
 import contextlib
 import os
 from collections import defaultdict
-from typing import ContextManager, Iterable, Iterator, NamedTuple
+from collections.abc import Iterable, Iterator
+from contextlib import AbstractContextManager
+from typing import NamedTuple
 
 from sundog import directories
 from sundog.replication.zfs._queries import query_zfs
@@ -42,7 +44,7 @@ class MountState(NamedTuple):
         return (self.sharenfs, self.sharesmb) != ("off", "off")
 
 
-def lock_notes() -> ContextManager[bool]:
+def lock_notes() -> AbstractContextManager[bool]:
     """Hold this lock while a note is in use, so that no reader takes the note for the remains of a crash."""
     return exclusive_lock(LOCK_FILE, wait=True)
 

@@ -3,7 +3,8 @@
 import errno
 import importlib
 import os
-from typing import Any, Optional, Sequence
+from collections.abc import Sequence
+from typing import Any
 
 from sundog.messages import msg
 from sundog.replication.zfs.interface import Properties
@@ -60,13 +61,13 @@ class PyzfsBinding:
     def rollback_to(self, dataset: str, snapshot: str) -> None:
         self._call("lzc_rollback_to", dataset, snapshot)
 
-    def send_space(self, snapshot: str, base: Optional[str], flags: Sequence[str]) -> int:
+    def send_space(self, snapshot: str, base: str | None, flags: Sequence[str]) -> int:
         return int(self._call("lzc_send_space", snapshot, base, flags))
 
-    def send(self, snapshot: str, base: Optional[str], fd: int, flags: Sequence[str]) -> None:
+    def send(self, snapshot: str, base: str | None, fd: int, flags: Sequence[str]) -> None:
         self._call("lzc_send", snapshot, base, fd, flags)
 
-    def receive_resumable(self, snapshot: str, origin: Optional[str], fd: int) -> None:
+    def receive_resumable(self, snapshot: str, origin: str | None, fd: int) -> None:
         self._call("lzc_receive_resumable", snapshot, fd, force=False, origin=os.fsencode(origin) if origin else None)
 
     def _call(self, function: str, *arguments: Any, **options: Any) -> Any:

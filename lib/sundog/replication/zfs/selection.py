@@ -1,7 +1,6 @@
 """Chooses the ZFS adapter for this host: libzfs_core by pyzfs, else libzfs_core by ctypes, else the zfs command."""
 
 import contextlib
-from typing import Optional
 
 from sundog.messages import text_of
 from sundog.replication.zfs.command import CommandZfs
@@ -12,7 +11,7 @@ from sundog.system.run import run
 IMPLEMENTATIONS = ("pyzfs", "ctypes", "command")
 
 
-def open_zfs(implementation: Optional[str] = None) -> Zfs:
+def open_zfs(implementation: str | None = None) -> Zfs:
     """Return the best adapter, or the one of IMPLEMENTATIONS that is named.
 
     A daemon calls this once, before its first thread, because pyzfs may fork while it loads. Raises SundogError.

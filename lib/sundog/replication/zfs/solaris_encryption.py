@@ -5,7 +5,7 @@ Solaris 11.4.
 """
 
 import os
-from typing import Callable, Optional
+from collections.abc import Callable
 
 from sundog.errors import SundogError
 from sundog.messages import msg
@@ -57,7 +57,7 @@ def check_receiver(
     raise error
 
 
-def find_remedy(error: ZfsError, properties: Optional[Properties] = None) -> str:
+def find_remedy(error: ZfsError, properties: Properties | None = None) -> str:
     """Return the advice for a receive that has failed despite `check_receiver`, or "" if the key is not the cause."""
     if error.failure not in _POSSIBLE_FAILURES:
         return ""

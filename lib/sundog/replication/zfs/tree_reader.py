@@ -1,7 +1,7 @@
 """Reads a tree of datasets with two zfs commands: one for names and states, and one for properties that are set."""
 
 from collections import defaultdict
-from typing import Optional, Sequence
+from collections.abc import Sequence
 
 from sundog.replication.model import Dataset, PartialReceive, Snapshot, Tree
 from sundog.replication.planning.names import ROUND_SNAPSHOT
@@ -223,10 +223,10 @@ def _build_snapshot(name: str, state: dict[str, str]) -> Snapshot:
     )
 
 
-def _encryption_root(name: str, state: dict[str, str]) -> Optional[str]:
+def _encryption_root(name: str, state: dict[str, str]) -> str | None:
     """Solaris does not name the dataset that has the key, so each encrypted dataset counts as a root there."""
     return state.get("encryptionroot") if state.get("encryption", "off") == "off" else name
 
 
-def _optional_number(value: Optional[str]) -> Optional[int]:
+def _optional_number(value: str | None) -> int | None:
     return None if value is None else int(value)

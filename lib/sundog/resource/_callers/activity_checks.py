@@ -3,7 +3,8 @@
 All calls block.
 """
 
-from typing import Any, Mapping, Optional, Sequence
+from collections.abc import Mapping, Sequence
+from typing import Any
 
 from sundog._interfaces.resource_type import ResourceType, load_type, load_type_or_defaults
 from sundog.config.model import Resource
@@ -15,7 +16,7 @@ from sundog.system.run import CommandResult, Run
 ActivityQuery = tuple[Resource, Mapping[str, str]]
 
 
-def check_resources(host: Host, queries: Sequence[ActivityQuery]) -> dict[int, Optional[Activity]]:
+def check_resources(host: Host, queries: Sequence[ActivityQuery]) -> dict[int, Activity | None]:
     """Return the results by the position of their queries. A check that fails has no result."""
     results = {}
     for position, (config, known) in enumerate(queries):
@@ -45,7 +46,7 @@ def can_take_over_copy(config: Resource) -> bool:
     return config.watch.standby and has_check and not resource_type.RUNS_COMMANDS
 
 
-def run_probe(run: Run, config: Resource, variables: Mapping[str, str] = {}) -> Optional[bool]:
+def run_probe(run: Run, config: Resource, variables: Mapping[str, str] = {}) -> bool | None:
     """Run the probe command. Return whether the resource is running, or None if that is unknown."""
     return {Condition.ONLINE: True, Condition.OFFLINE: False}.get(check_condition(run, config, variables))
 

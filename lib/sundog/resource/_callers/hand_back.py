@@ -6,7 +6,8 @@ returns notes for the operator, which say what was done and what remains to do.
 
 import contextlib
 import os
-from typing import Any, Callable, Sequence
+from collections.abc import Callable, Sequence
+from typing import Any
 
 from sundog import resource
 from sundog._interfaces.resource_type import load_type

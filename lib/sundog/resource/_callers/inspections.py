@@ -6,7 +6,7 @@ Any other is about the host on which the failure happened.
 
 import re
 import shlex
-from typing import Mapping, Optional, Sequence, Union
+from collections.abc import Mapping, Sequence
 
 from sundog import platforms
 from sundog._interfaces.monitor_type import load_monitor_type
@@ -21,7 +21,7 @@ _PLAIN_FMRI = re.compile(r"svc:/[\w/.,:-]{0,99}\w", re.ASCII)
 
 def find_inspection(
     cluster: Cluster, group: str, cause: codes.Cause, owner: str, failed_services: Mapping[str, Sequence[str]] = {}
-) -> Optional[tuple[str, str]]:
+) -> tuple[str, str] | None:
     """Return the node and the command, or None if none is known. `group` is "" for a host monitor.
 
     The code of `cause` is CANNOT_START if a start has failed, FAILED if the resource does not run for another reason,
@@ -33,7 +33,7 @@ def find_inspection(
     monitors = definition.monitors if definition and cause.resource else cluster.monitors
     monitor = next((candidate for candidate in monitors if candidate.name == cause.monitor), None)
     resource = definition.find_resource(cause.resource) if definition else None
-    parts: list[Union[Resource, Monitor]] = [found for found in (monitor, resource) if found is not None]
+    parts: list[Resource | Monitor] = [found for found in (monitor, resource) if found is not None]
     for part in parts if is_running else ():
         template = _find_template(part)
         if template and "{" not in template:
@@ -72,7 +72,7 @@ def _has_smf(zone_text: str) -> bool:
     return get_brand(zone_file.global_properties(zone_text).get("brand", "")).smf
 
 
-def _find_template(part: Union[Resource, Monitor]) -> str:
+def _find_template(part: Resource | Monitor) -> str:
     """Return the type's command. Those are commands of Solaris, for the global zone."""
     if platforms.current().name != "solaris" or (isinstance(part, Monitor) and part.zone):
         return ""

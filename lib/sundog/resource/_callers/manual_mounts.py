@@ -3,7 +3,7 @@
 `zfs set canmount=noauto` leaves a file system mounted, and so does an operator who has mounted one by hand.
 """
 
-from typing import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 from sundog.config.model import Group, Resource
 from sundog.core.group.readiness import WARNING, Finding

@@ -1,6 +1,6 @@
 """Finds what an operator has changed with share(8) on a group's storage, and what a move would therefore lose."""
 
-from typing import Iterator, Sequence
+from collections.abc import Iterator, Sequence
 
 from sundog._interfaces.resource_type import load_type_or_defaults
 from sundog.config.model import Group

@@ -1,6 +1,7 @@
 """Finds the optional parts of the package that a configuration needs, and that this host lacks."""
 
-from typing import Any, Iterator, Optional, Sequence
+from collections.abc import Iterator, Sequence
+from typing import Any
 
 from sundog import _facets
 from sundog._interfaces.monitor_type import load_monitor_type
@@ -11,7 +12,7 @@ from sundog.kinds import ALERTS, MONITORS, Family
 
 
 def list_missing_facets(
-    cluster: Cluster, node: str = "", checked: Optional[Sequence[Monitor]] = None
+    cluster: Cluster, node: str = "", checked: Sequence[Monitor] | None = None
 ) -> list[MissingFacet]:
     """Return one error for all of them, or none. This reads the root disk.
 

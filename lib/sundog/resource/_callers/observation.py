@@ -7,8 +7,9 @@
 A failing health check is no proof, because one missing part makes it fail. A passing one shows activity.
 """
 
+from collections.abc import Mapping
 from enum import Enum
-from typing import Mapping, NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog._interfaces.resource_type import ResourceType, load_type, load_type_or_defaults
 from sundog.config.model import Resource
@@ -28,7 +29,7 @@ class Presence(Enum):
 class Observation(NamedTuple):
     presence: Presence
     detail: str = ""  # what is active
-    condition: Optional[Condition] = None  # the result of the health check, if that was needed
+    condition: Condition | None = None  # the result of the health check, if that was needed
 
     @property
     def is_down(self) -> bool:

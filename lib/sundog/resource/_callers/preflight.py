@@ -5,7 +5,8 @@ The checks change nothing but the marks of _pool/blocked_mounts.py. Callers diff
 
 import contextlib
 import re
-from typing import Any, Callable, Iterable, Iterator, Mapping, NamedTuple, Optional, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from typing import Any, NamedTuple
 
 from sundog import platforms, resource
 from sundog._interfaces.resource_type import ResourceType, load_type, load_type_or_defaults
@@ -46,7 +47,7 @@ class _Arguments(NamedTuple):
 
 
 class _Check(NamedTuple):
-    call: Callable[[ResourceType, _Arguments], Optional[Iterable[object]]]
+    call: Callable[[ResourceType, _Arguments], Iterable[object] | None]
     code: str = "prerequisite-missing"  # for a problem that has none
     severity: str = ERROR
 
@@ -84,7 +85,7 @@ class GroupCheck(NamedTuple):
     group: Group
     hooks: Sequence[CheckKind] = ON_STANDBY
     known: Mapping[str, str] = {}
-    only: Optional[Sequence[Resource]] = None
+    only: Sequence[Resource] | None = None
     all_groups: Sequence[Group] = ()  # for ON_OWNER, which looks for zones that no group manages
 
     @property
@@ -185,7 +186,7 @@ def run_hook(
     name: CheckKind,
     known: Mapping[str, str] = {},
     files: Mapping[str, str] = {},
-    group: Optional[Group] = None,
+    group: Group | None = None,
     is_owner: bool = False,
 ) -> list[Finding]:
     """Run one check of a resource. With `is_owner`, the findings say whether its next start fails. Raises nothing."""
@@ -234,7 +235,7 @@ def _select_code(name: CheckKind, error: Exception) -> str:
     return code if code in (readiness.USER_REQUIRED, readiness.LINK_DOWN) else _CHECKS[name].code
 
 
-def _is_ignored(problem: object, config: Resource, group: Optional[Group]) -> bool:
+def _is_ignored(problem: object, config: Resource, group: Group | None) -> bool:
     if group is None or not isinstance(problem, CodedProblem):
         return False
     if isinstance(problem, StorageProblem):

@@ -5,7 +5,9 @@ one property group. A change therefore needs only setprop, and needs no knowledg
 of the instance and its property groups. resource/_callers/smf_sync.py runs the batches.
 """
 
-from typing import AbstractSet, Mapping, NamedTuple, Optional, Sequence
+from collections.abc import Mapping, Sequence
+from collections.abc import Set as AbstractSet
+from typing import NamedTuple
 
 from sundog import fmris
 from sundog._interfaces.resource_type import load_type, load_type_or_defaults
@@ -49,7 +51,7 @@ class InstanceDefinition(NamedTuple):
 
 
 def group_batch(
-    group: Group, present: RepositoryState, previous: Optional[Group] = None, separator: str = fmris.COMMA
+    group: Group, present: RepositoryState, previous: Group | None = None, separator: str = fmris.COMMA
 ) -> str:
     """Return the batch that makes the instances of one group match its configuration."""
     before = instance_definitions(previous, separator) if previous is not None else {}

@@ -6,8 +6,8 @@ each group is retried in its own batch. A group that SMF rejects therefore does 
 
 import contextlib
 import hashlib
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
-from typing import Iterable, Mapping, Sequence
 
 from sundog import fmris
 from sundog.config.model import Cluster, Group

@@ -1,7 +1,7 @@
 """Decides on a group's owner whether a problem fails a resource's next start, and whether on every node."""
 
 import contextlib
-from typing import Sequence
+from collections.abc import Sequence
 
 from sundog.config.model import Group, Resource
 from sundog.core.group import readiness

@@ -1,7 +1,7 @@
 """Runs each command only once in a round of readiness checks."""
 
 import threading
-from typing import Callable, Optional, Sequence
+from collections.abc import Callable, Sequence
 
 from sundog.solaris.host import Host
 from sundog.system.run import CommandResult, Run
@@ -16,7 +16,7 @@ class CommandCache:
         self._results: dict[tuple[str, ...], CommandResult] = {}
         self._locks: dict[tuple[str, ...], threading.Lock] = {}
 
-    def __call__(self, argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> CommandResult:
+    def __call__(self, argv: Sequence[str], *, timeout_s: float, input: str | None = None) -> CommandResult:
         key = (*argv, input or "")
         with self._locks.setdefault(key, threading.Lock()):
             if self._is_cancelled() or key not in self._results:

@@ -7,7 +7,8 @@ host therefore reads only what that user can read there, and follows no link who
 
 import os
 import re
-from typing import Iterable, NamedTuple, Optional
+from collections.abc import Iterable
+from typing import NamedTuple
 
 from sundog.directories import RUN
 from sundog.system._untrusted_files import read_start
@@ -52,7 +53,7 @@ class FileComparison(NamedTuple):
             path for path in recorded if self._digest_file(key, path) not in (_NOT_COMPARED, owners[_digest(key, path)])
         ]
 
-    def _digest_file(self, key: bytes, path: str) -> Optional[str]:
+    def _digest_file(self, key: bytes, path: str) -> str | None:
         """Return None if the file cannot be read."""
         try:
             contents = read_start(path, _MAX_BYTES, uid=self.uid)[0]
@@ -72,7 +73,7 @@ def _read_key() -> bytes:
         return b""
 
 
-def _digest(key: bytes, path: str, contents: Optional[bytes] = None) -> str:
+def _digest(key: bytes, path: str, contents: bytes | None = None) -> str:
     import hmac  # imported late: most starts do not need it
 
     parts = [b"file comparison", os.fsencode(path), *([] if contents is None else [contents])]

@@ -5,7 +5,7 @@ A record outlasts its follower, so it counts only while that process belongs to 
 """
 
 import contextlib
-from typing import Iterable, Mapping
+from collections.abc import Iterable, Mapping
 
 from sundog.atomic_files import write_atomically
 from sundog.directories import PRIVATE, RUN, make_directory

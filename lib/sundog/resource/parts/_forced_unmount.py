@@ -6,7 +6,7 @@ ufs_unmount). Each generator yields a sentence for each holder, and may raise Su
 storage shows whether it is gone.
 """
 
-from typing import Iterator, Sequence
+from collections.abc import Iterator, Sequence
 
 from sundog import polling
 from sundog.errors import SundogError

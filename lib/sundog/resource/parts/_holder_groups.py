@@ -3,7 +3,7 @@
 Each search maps a holder to its group, or to "" if it belongs to none.
 """
 
-from typing import Collection, Mapping, Sequence, TypeVar
+from collections.abc import Collection, Mapping, Sequence
 
 from sundog.fmris import split_fmri
 from sundog.messages import msg
@@ -28,10 +28,8 @@ ZONE_INSTANCES = SUNDOG_PREFIX + "resource/zone:*"
 PGREP = "/usr/bin/pgrep"
 UP_STATES = ("ready", "running", "shutting_down", "down")
 
-Holder = TypeVar("Holder")
 
-
-def select_staying(host: Host, groups: Mapping[Holder, str]) -> dict[Holder, str]:
+def select_staying[Holder](host: Host, groups: Mapping[Holder, str]) -> dict[Holder, str]:
     """Leave out the holders whose group stops."""
     stopping = host.stopping_groups
     return {

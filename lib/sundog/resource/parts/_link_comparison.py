@@ -7,7 +7,8 @@ group's other resources may work there. Any other difference is a warning, and s
 """
 
 import contextlib
-from typing import Collection, Iterable, Iterator, NamedTuple, Optional
+from collections.abc import Collection, Iterable, Iterator
+from typing import NamedTuple
 
 from sundog._cautions import after_drain
 from sundog.errors import SundogError
@@ -41,7 +42,7 @@ class LinkRecord(NamedTuple):
     protection: str = ""
     aggregation: str = ""  # the options of create-aggr, joined by "+"
 
-    def list_subnets(self, vid: Optional[str] = None) -> list[str]:
+    def list_subnets(self, vid: str | None = None) -> list[str]:
         entries = (entry.partition("@") for entry in self.subnets.split(",") if entry)
         return [subnet for subnet, _, entry_vid in entries if vid in (None, entry_vid)]
 

@@ -1,6 +1,7 @@
 """The command line of a resource's SMF method."""
 
-from typing import Any, Mapping, get_args
+from collections.abc import Mapping
+from typing import Any, get_args
 
 METHOD = "/lib/svc/method/sundog-resource"
 #: The properties that every instance has, besides the parameters of its type.

@@ -10,7 +10,8 @@ import contextlib
 import os
 import signal
 import time
-from typing import Collection, Iterable, Iterator, Mapping, NamedTuple, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from typing import NamedTuple
 
 from sundog.errors import SundogError
 from sundog.messages import msg

@@ -11,8 +11,8 @@ import os
 import signal
 import sys
 import time
+from collections.abc import Iterator, Mapping, Sequence
 from itertools import accumulate
-from typing import Iterator, Mapping, Sequence
 
 from sundog import polling
 from sundog.messages import msg

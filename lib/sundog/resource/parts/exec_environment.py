@@ -6,7 +6,7 @@ script saves them.
 
 import contextlib
 import os
-from typing import Mapping, Optional
+from collections.abc import Mapping
 
 from sundog.atomic_files import write_atomically
 from sundog.directories import PRIVATE, RUN, make_directory
@@ -52,7 +52,7 @@ def save_zone_id(fmri: str, zone_id: int) -> None:
     _write(_path(fmri, "zone-id"), str(zone_id))
 
 
-def read_zone_id(fmri: str) -> Optional[int]:
+def read_zone_id(fmri: str) -> int | None:
     try:
         with open(_path(fmri, "zone-id"), encoding="ascii") as file:
             return int(file.read())

@@ -7,7 +7,6 @@ the pipes of zlogin close when the command returns. The zone's files are touched
 
 import re
 from functools import cached_property
-from typing import Optional
 
 from sundog import polling
 from sundog.errors import ConfigProblem, SundogError
@@ -35,7 +34,7 @@ _IN_POSIX_SHELL = f'[ -x /bin/ksh ] && exec /bin/ksh -c "$@"; exec {SH} -c "$@"'
 class ZoneCommands:
     """The commands of one resource. `fmri` is its SMF instance. All methods may raise SundogError."""
 
-    def __init__(self, host: Host, zone: str, user: Optional[str], fmri: str) -> None:
+    def __init__(self, host: Host, zone: str, user: str | None, fmri: str) -> None:
         self._host = host
         self._shell = ServerShell(host.uncached(), zone, host.check_timeout_s)
         self._zone = zone
@@ -49,10 +48,10 @@ class ZoneCommands:
         return self._shell.for_operator(f"tail {self._log}")
 
     @cached_property
-    def _account(self) -> Optional[ServerAccount]:
+    def _account(self) -> ServerAccount | None:
         return self._find_account()
 
-    def _find_account(self) -> Optional[ServerAccount]:
+    def _find_account(self) -> ServerAccount | None:
         account = self._shell.find_account(self._user) if self._user else None
         if self._user and account is None:
             raise ConfigProblem(
@@ -95,7 +94,7 @@ class ZoneCommands:
         """Run a command line as the user, in the home directory, and return its output."""
         return self._run_script(f'exec {SH} -c "$1"', [line], timeout_s)
 
-    def run_logged(self, line: str, timeout_s: float) -> Optional[int]:
+    def run_logged(self, line: str, timeout_s: float) -> int | None:
         """Run a command line that may leave processes. Return its exit status, or None after a timeout."""
         result = self._run_script(_IN_FOREGROUND, [self._create_log(), line], timeout_s)
         if result.rc == 1 and result.err.strip():  # the output of su(8), which has not run the command

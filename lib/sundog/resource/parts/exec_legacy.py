@@ -16,7 +16,8 @@ import shlex
 import signal
 import sys
 import time
-from typing import AbstractSet, Mapping
+from collections.abc import Mapping
+from collections.abc import Set as AbstractSet
 
 from sundog import fmris
 from sundog.platforms.processes import is_process_alive, send_signal, wait_for_exit

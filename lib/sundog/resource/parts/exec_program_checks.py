@@ -7,7 +7,7 @@ therefore records where each program is stored. Programs in system directories s
 import os
 import re
 import shlex
-from typing import Iterable, Mapping, Optional
+from collections.abc import Iterable, Mapping
 
 from sundog.config.script_files import is_script, script_of
 from sundog.errors import ConfigProblem
@@ -36,13 +36,13 @@ def identity_key(program: str) -> str:
     return f"program {program}"
 
 
-def find_programs(commands: Iterable[Optional[str]]) -> list[str]:
+def find_programs(commands: Iterable[str | None]) -> list[str]:
     """Return the program of each command, without duplicates. Every node has the distributed scripts."""
     candidates = (_first_program(command) for command in commands if command and not is_script(command))
     return list(dict.fromkeys(program for program in candidates if program))
 
 
-def _first_program(command: str) -> Optional[str]:
+def _first_program(command: str) -> str | None:
     """Return the first word, which an operator such as `&` also ends, or None if only the shell can resolve it."""
     lexer = shlex.shlex(command, posix=True, punctuation_chars=True)
     lexer.whitespace_split = True
@@ -54,7 +54,7 @@ def _first_program(command: str) -> Optional[str]:
     return word if word and _EXPANDED.isdisjoint(word) else None
 
 
-def program_locations(host: Host, commands: Iterable[Optional[str]]) -> dict[str, str]:
+def program_locations(host: Host, commands: Iterable[str | None]) -> dict[str, str]:
     """On the owner, return whether each program outside the system directories is local or shared.
 
     Raises CommandFailed.
@@ -75,13 +75,13 @@ def require_executable(command: str) -> None:
             raise rate(ConfigProblem(*defect), _rate_start(command, program))
 
 
-def _check_mode(program: str) -> Optional[Problem]:
+def _check_mode(program: str) -> Problem | None:
     if os.path.isfile(program) and os.access(program, os.X_OK):
         return None
     return Problem(msg("{program}, which the resource runs, is not executable", program=program), f"ls -ld {program}")
 
 
-def _check_interpreter(program: str, text: str) -> Optional[Problem]:
+def _check_interpreter(program: str, text: str) -> Problem | None:
     """An interpreter outside the system directories may come with the group's storage.
 
     So may a directory of the PATH, which makes an unsuccessful search doubtful.
@@ -132,7 +132,7 @@ def _missing_program(program: str, start: str = "") -> Problem:
     )
 
 
-def program_problems(commands: Iterable[Optional[str]], known: Mapping[str, str]) -> list[Problem]:
+def program_problems(commands: Iterable[str | None], known: Mapping[str, str]) -> list[Problem]:
     """Return a problem for each program that is missing here and is not on the group's storage.
 
     The first command is that of the start.
@@ -145,7 +145,7 @@ def program_problems(commands: Iterable[Optional[str]], known: Mapping[str, str]
     ]
 
 
-def find_unusable_programs(start: str, others: Iterable[Optional[str]], known: Mapping[str, str]) -> list[Problem]:
+def find_unusable_programs(start: str, others: Iterable[str | None], known: Mapping[str, str]) -> list[Problem]:
     """Return a problem for each local program that exists, but cannot be run."""
     return [
         _rate_defect(defect, start, program)
@@ -155,7 +155,7 @@ def find_unusable_programs(start: str, others: Iterable[Optional[str]], known: M
     ]
 
 
-def find_unusable_scripts(start: str, others: Iterable[Optional[str]], files: Mapping[str, str]) -> list[Problem]:
+def find_unusable_scripts(start: str, others: Iterable[str | None], files: Mapping[str, str]) -> list[Problem]:
     """Return a problem for each distributed script whose interpreter is missing."""
     return [
         _rate_defect(defect, start, script)

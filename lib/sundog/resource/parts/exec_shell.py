@@ -4,7 +4,7 @@ import contextlib
 import os
 import pwd
 import signal
-from typing import Mapping, Optional
+from collections.abc import Mapping
 
 from sundog.errors import ConfigProblem
 from sundog.kinds import CommandAbsent, CommandRefused, CommandStatus
@@ -21,7 +21,7 @@ _ACTION_NAMES = {
 
 
 def make_command_error(
-    action: str, command: str, status: Optional[int], timeout_s: float, log_description: str
+    action: str, command: str, status: int | None, timeout_s: float, log_description: str
 ) -> CommandStatus:
     """Return the error for a command that has failed, or that has timed out if `status` is None."""
     if status is None:
@@ -76,7 +76,7 @@ def kill_process_group(pid: int) -> None:
 
 
 def spawn_shell(
-    command: str, user: Optional[str], variables: Mapping[str, str] = {}, account: Optional[pwd.struct_passwd] = None
+    command: str, user: str | None, variables: Mapping[str, str] = {}, account: pwd.struct_passwd | None = None
 ) -> int:
     """Start a shell that runs `command`, as `user` if one is given, and return its pid. Raises ConfigProblem.
 
@@ -92,7 +92,7 @@ def spawn_shell(
     return start_as(entry, entry.pw_dir if os.path.isdir(entry.pw_dir) else "/", argv, environment)
 
 
-def look_up_user(user: Optional[str]):  # type: ignore[no-untyped-def]
+def look_up_user(user: str | None):  # type: ignore[no-untyped-def]
     """Return the user's passwd entry, or None if no user is given. Raises ConfigProblem."""
     if user is None:
         return None

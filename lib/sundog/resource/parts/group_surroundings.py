@@ -1,6 +1,7 @@
 """What the health check of an application must know about the rest of its group."""
 
-from typing import TYPE_CHECKING, Any, Mapping, NamedTuple, Sequence
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 if TYPE_CHECKING:
     from sundog.config.model import Group, Resource

@@ -8,7 +8,7 @@ The dependency is on the instance and not in the manifest, because svccfg ignore
 already has instances.
 """
 
-from typing import Mapping
+from collections.abc import Mapping
 
 NAME_SERVICES = "svc:/milestone/name-services:default"
 _ISCSI_INITIATOR = "svc:/network/iscsi/initiator:default"

@@ -1,6 +1,6 @@
 """Tells the paths on a host's own storage from those that move with a group."""
 
-from typing import Sequence
+from collections.abc import Sequence
 
 from sundog import platforms
 from sundog.solaris.host import Host

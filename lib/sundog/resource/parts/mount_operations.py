@@ -8,7 +8,7 @@ file system can hang it.
 import os
 import re
 import time
-from typing import Optional, Sequence
+from collections.abc import Sequence
 
 from sundog._cautions import interrupting_users
 from sundog.config.fields import Field, TablePath, strangers
@@ -69,7 +69,7 @@ class MountOptions(Field):
         return msg("with m the mount table does not list the mount, so a stop would leave it mounted") if hidden else ""
 
 
-def find_mount(host: Host, mountpoint: str) -> Optional[mnttab.Mount]:
+def find_mount(host: Host, mountpoint: str) -> mnttab.Mount | None:
     """Return the topmost mount on a mount point, or None. Raises CommandFailed."""
     return next((entry for entry in reversed(mnttab.list_mounts(host.run)) if entry.place == mountpoint), None)
 
@@ -224,12 +224,12 @@ def check_mount(host: Host, source: str, mountpoint: str) -> State:
     return state
 
 
-def is_wrongly_read_only(mount: mnttab.Mount, options: Optional[str]) -> bool:
+def is_wrongly_read_only(mount: mnttab.Mount, options: str | None) -> bool:
     """Return whether the mount is read-only although the resource's options do not ask for that."""
     return mount.is_read_only and "ro" not in (options or "").split(",")
 
 
-def check_writable(host: Host, state: State, mountpoint: str, options: Optional[str]) -> State:
+def check_writable(host: Host, state: State, mountpoint: str, options: str | None) -> State:
     """Return the state of a mounted resource, as unavailable if it is read-only against its options."""
     current = find_mount(host, mountpoint)
     if current is None or not is_wrongly_read_only(current, options):

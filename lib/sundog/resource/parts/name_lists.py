@@ -1,6 +1,6 @@
 """Shortens a long list of names for a message."""
 
-from typing import Sequence
+from collections.abc import Sequence
 
 from sundog.messages import msg
 

@@ -1,7 +1,8 @@
 """The host's one NFS server, and the lock under which the shares of all groups change."""
 
 import contextlib
-from typing import ContextManager, Iterator
+from collections.abc import Iterator
+from contextlib import AbstractContextManager
 
 from sundog.config.fields import Fmri
 from sundog.errors import SundogError
@@ -19,7 +20,7 @@ LOCK = "/var/run/sundog/nfs.lock"
 SERVER_POLL_S = 0.1
 
 
-def share_lock() -> ContextManager[bool]:
+def share_lock() -> AbstractContextManager[bool]:
     """Return the lock that serialises changes of shares. SMF runs their methods in parallel, on one server."""
     return lock.exclusive_lock(LOCK, wait=True)
 

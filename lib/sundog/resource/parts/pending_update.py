@@ -11,7 +11,7 @@ import fcntl
 import os
 import signal
 import sys
-from typing import Optional, Sequence
+from collections.abc import Sequence
 
 DIRECTORY = "/var/run/sundog/private"
 _SENDER_LOCK = 0
@@ -36,7 +36,7 @@ class PendingUpdate:
         with contextlib.suppress(FileNotFoundError), open(self._path, "r+b") as file:
             os.pwrite(file.fileno(), _encode_reason(reason), _PID_BYTES)
 
-    def read_reason(self) -> Optional[str]:
+    def read_reason(self) -> str | None:
         """Return why the update is pending, or None if it is not."""
         try:
             with open(self._path, "rb") as file:

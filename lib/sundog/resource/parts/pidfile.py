@@ -9,7 +9,7 @@ import contextlib
 import os
 import re
 import time
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog import platforms
 from sundog.kinds import CommandStatus
@@ -35,7 +35,7 @@ class PidFileContent(NamedTuple):
 
     pid: int
     problem: str = ""
-    version: Optional[tuple[int, int]] = None
+    version: tuple[int, int] | None = None
     has_more: bool = False  # the file has more lines, as PostgreSQL's does
 
 
@@ -66,7 +66,7 @@ def _read_through_links(path: str) -> PidFileContent:
         return PidFileContent(0, join(": ", [path, strerror(refusal)]))
 
 
-def parse_pidfile(path: str, data: bytes, version: Optional[tuple[int, int]] = None) -> PidFileContent:
+def parse_pidfile(path: str, data: bytes, version: tuple[int, int] | None = None) -> PidFileContent:
     first, _, rest = data[:_MAX_BYTES].lstrip().partition(b"\n")
     number = first.strip()
     if not number.isdigit() or not 0 < int(number) < 2**31:

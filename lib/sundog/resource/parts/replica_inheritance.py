@@ -6,7 +6,8 @@ empty if the dataset does not inherit it.
 
 import shlex
 import zlib
-from typing import Mapping, NamedTuple
+from collections.abc import Mapping
+from typing import NamedTuple
 
 from sundog.kinds import Problem, own_group
 from sundog.messages import join, msg

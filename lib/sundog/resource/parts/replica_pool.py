@@ -5,7 +5,7 @@ replica is therefore kept out of that file, and the replication service imports 
 mounted later than before, so Sundog makes that change by itself only if there is none.
 """
 
-from typing import Iterator
+from collections.abc import Iterator
 
 from sundog._cautions import after_drain
 from sundog.config.replica_fields import ReplicatedDataset

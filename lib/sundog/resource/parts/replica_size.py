@@ -1,7 +1,6 @@
 """Warns of a replicated tree that is so large that its rounds may not meet `max_loss`."""
 
 import math
-from typing import Optional
 
 from sundog.config.host_review import ReviewFinding
 from sundog.config.model import ReplicaSpec, Timing
@@ -51,7 +50,7 @@ def review_size(run: Run, spec: ReplicaSpec, timing: Timing) -> list[ReviewFindi
     ]
 
 
-def _count_tree(run: Run, dataset: str) -> Optional[tuple[int, int]]:
+def _count_tree(run: Run, dataset: str) -> tuple[int, int] | None:
     """Return the numbers of datasets and snapshots in this host's copy."""
     try:
         if run([UNAME, "-s"], timeout_s=zfs.QUERY_TIMEOUT_S).out.strip() != "SunOS":

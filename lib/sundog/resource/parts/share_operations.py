@@ -2,7 +2,6 @@
 
 import contextlib
 import os
-from typing import Optional
 
 from sundog.config.fields import Field, Fmri, TablePath, strangers
 from sundog.errors import ConfigProblem
@@ -40,7 +39,7 @@ class ShareOptions(Field):
         return strangers(text, ",=_-.:/@*[]~") if text else msg("it is empty")
 
 
-def find_missing_access_list(options: Optional[str]) -> str:
+def find_missing_access_list(options: str | None) -> str:
     """Return an example of an access list if the options admit a client that they do not name, and else "".
 
     Each `sec=` or `secure` begins a clause with lists of its own. A clause without a list gives all clients write
@@ -59,7 +58,7 @@ def find_missing_access_list(options: Optional[str]) -> str:
     return "" if is_limited else "options: 'rw=@10.0.0.0/24'"
 
 
-def find_share(kind: str, path: str, name: str = "") -> Optional[shares.Share]:
+def find_share(kind: str, path: str, name: str = "") -> shares.Share | None:
     """Return the matching row of the share table, or None. A row without a name matches any name."""
     return next(
         (

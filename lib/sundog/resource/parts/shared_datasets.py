@@ -1,7 +1,5 @@
 """The dataset of an nfs-share resource, which stands for all that the property sharenfs shares from there down."""
 
-from typing import Optional
-
 from sundog.config.fields import LETTERS, Field, strangers
 from sundog.messages import msg
 from sundog.solaris import smf
@@ -39,7 +37,7 @@ def list_shares(run: Run, dataset: str) -> list[zfs.ConfiguredShare]:
     return [share for share in zfs.list_configured_shares(run, dataset) if share.protocol == "nfs"]
 
 
-def find_mountpoint(run: Run, dataset: str) -> Optional[str]:
+def find_mountpoint(run: Run, dataset: str) -> str | None:
     """Return where the dataset is mounted in the global zone, or None. This touches no disk. Raises CommandFailed."""
     return next((mount.place for mount in _list_zfs_mounts(run) if mount.source == dataset), None)
 

@@ -5,7 +5,7 @@ failed stop, the caller passes `everybody` to list them all. The processes and s
 omitted before a stop too: a zone has so many that they would displace the other holders from a truncated reason.
 """
 
-from typing import Collection, Sequence
+from collections.abc import Collection, Sequence
 
 from sundog.errors import SundogError
 from sundog.messages import join, msg

@@ -1,7 +1,6 @@
 """Reads a TSIG key from the files that `nsupdate -k` takes. Import this module late, because dnspython is large."""
 
 import re
-from typing import Optional
 
 import dns.exception
 import dns.tsig
@@ -19,7 +18,7 @@ _ALGORITHMS = {
 }
 
 
-def read_key(path: str) -> Optional[dns.tsig.Key]:
+def read_key(path: str) -> dns.tsig.Key | None:
     """Return the key, or None if the file has none that can sign a query. nsupdate reports what is wrong with it."""
     try:
         name, algorithm, secret = _read_fields(path)

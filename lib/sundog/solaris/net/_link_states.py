@@ -1,6 +1,7 @@
 """Reads the state of datalinks with dladm(8)."""
 
-from typing import Mapping, NamedTuple
+from collections.abc import Mapping
+from typing import NamedTuple
 
 from sundog.solaris.host import Host
 from sundog.solaris.net.dladm import COMMAND_TIMEOUT_S, DLADM

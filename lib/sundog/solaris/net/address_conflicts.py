@@ -11,7 +11,8 @@ import os
 import socket
 import struct
 import time
-from typing import Any, Callable, Optional, Sequence
+from collections.abc import Callable, Sequence
+from typing import Any
 
 from sundog.directories import make_directory
 from sundog.errors import SundogError
@@ -85,7 +86,7 @@ class Dlpi:
             )
         )
 
-    def receive(self, within_s: float) -> Optional[ReceivedPacket]:
+    def receive(self, within_s: float) -> ReceivedPacket | None:
         sender = ctypes.create_string_buffer(self.MAX_ADDRESS_BYTES)
         length = ctypes.c_size_t(self.MAX_ADDRESS_BYTES)
         message = ctypes.create_string_buffer(1514)

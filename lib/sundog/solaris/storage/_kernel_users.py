@@ -6,7 +6,7 @@ failure gives an empty result, because the export itself decides whether the poo
 
 import os
 import re
-from typing import Sequence
+from collections.abc import Sequence
 
 from sundog.solaris.storage._listing import ZFS
 from sundog.solaris.storage.fuser import FUSER

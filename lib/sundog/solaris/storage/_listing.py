@@ -15,7 +15,8 @@ that property's name, which marks the end of the value. A zone cannot see the na
 
 import os
 import re
-from typing import Iterator, NamedTuple, Optional, Sequence
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
 
 from sundog.system._answers import is_cut_off
 from sundog.system.run import CommandFailed, CommandResult, Run
@@ -103,7 +104,7 @@ def read_listing(run: Run, *arguments: str, timeout_s: float) -> Listing:
 
 def _read_lines(
     run: Run, query: _Query, columns: Sequence[str], timeout_s: float
-) -> tuple[Optional[list[Row]], CommandResult]:
+) -> tuple[list[Row] | None, CommandResult]:
     """Return each line as a row, or None if one has the wrong number of columns."""
     result = run([ZFS, *query.options, ",".join(columns), *query.operands], timeout_s=timeout_s)
     if is_cut_off(result) or not result.out:
@@ -113,7 +114,7 @@ def _read_lines(
     return (rows if all(len(row) == len(columns) for row in rows) else None), result
 
 
-def _make_listing(rows: Optional[list[Row]], result: CommandResult, skipped_columns: int = 0) -> Listing:
+def _make_listing(rows: list[Row] | None, result: CommandResult, skipped_columns: int = 0) -> Listing:
     if rows is None:
         return Listing([], result._replace(rc=result.rc or 1, out="", err=result.err or repr(result.out[:200])))
     return Listing([row[skipped_columns:] for row in rows], result._replace(out=""))

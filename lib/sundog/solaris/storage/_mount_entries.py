@@ -1,7 +1,7 @@
 """Reads the mount table with getextmntent(3C), which gets each field separately from the kernel (mntvnops.c)."""
 
 import ctypes
-from functools import lru_cache
+from functools import cache
 from typing import Any
 
 MNTTAB = b"/etc/mnttab"
@@ -17,7 +17,7 @@ class MountEntry(ctypes.Structure):
     )
 
 
-@lru_cache(maxsize=None)
+@cache
 def load_libc() -> Any:
     libc = ctypes.CDLL("libc.so.1")
     libc.fopen.restype = ctypes.c_void_p

@@ -7,7 +7,7 @@ Their device is that of the original, so only the path tells this process from o
 
 import json
 import sys
-from typing import Sequence
+from collections.abc import Sequence
 
 from sundog.messages import msg
 from sundog.solaris.storage.fuser import FileSystemUser

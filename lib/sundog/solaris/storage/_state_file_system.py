@@ -15,10 +15,9 @@ the move. Before it, the old directory is complete and in use. After it, the cop
 import os
 import shutil
 import stat
-from contextlib import suppress
+from contextlib import AbstractContextManager, suppress
 from functools import partial
 from pathlib import Path
-from typing import ContextManager
 
 from sundog.atomic_files import write_atomically
 from sundog.directories import PRIVATE, RUN
@@ -175,7 +174,7 @@ class StateMove:
         text = b"".join(line + b"\n" for line in lines)
         write_atomically(VFSTAB, text, stat.S_IMODE(old.st_mode), owner=(old.st_uid, old.st_gid))
 
-    def _lock(self) -> ContextManager[bool]:
+    def _lock(self) -> AbstractContextManager[bool]:
         return exclusive_lock(f"{self._copy}.lock", wait=False)
 
     def _call(self, *argv: str) -> str:

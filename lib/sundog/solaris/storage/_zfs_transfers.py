@@ -7,7 +7,8 @@ dmu_diff.c).
 
 import re
 import zlib
-from typing import NamedTuple, Optional, Sequence
+from collections.abc import Sequence
+from typing import NamedTuple
 
 from sundog.system import _untrusted
 from sundog.system._answers import require_end
@@ -39,7 +40,7 @@ def list_zfs_processes(run: Run) -> set[int]:
     return set(map(int, result.out.split()))
 
 
-def read_transfer(run: Run, pid: int) -> Optional[Transfer]:
+def read_transfer(run: Run, pid: int) -> Transfer | None:
     """Return the transfer of a process of zfs(8), or None if it does something else or has exited.
 
     ps(1) would show only the first 80 characters, and the dataset comes last. Raises CommandFailed.

@@ -1,6 +1,6 @@
 """Rules for the values of a dataset with zoned=on, which the root of a zone chooses (zfs_ioctl.c, zfs_dozonecheck)."""
 
-from typing import Iterable
+from collections.abc import Iterable
 
 #: The longest component of a mount point, in bytes (zfs_namecheck.c, mountpoint_namecheck), and the longest path.
 MAX_COMPONENT_BYTES = 255

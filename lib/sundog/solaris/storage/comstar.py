@@ -5,7 +5,7 @@ parsed messages come from stmfadm.c and itadm.c of illumos.
 """
 
 import os
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog.system._answers import require_end
 from sundog.system.run import CommandFailed, CommandResult, Run
@@ -27,7 +27,7 @@ class LogicalUnit(NamedTuple):
     guid: str
     volume: str = ""
     state: str = ""
-    view_count: Optional[int] = None  # None if stmfadm could not count them
+    view_count: int | None = None  # None if stmfadm could not count them
     file: str = ""  # the file that has the unit's data, or else its metadata, if that is not a volume
 
 

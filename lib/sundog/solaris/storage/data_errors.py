@@ -1,6 +1,6 @@
 """Finds out whether a pool's permanent data errors may concern a tree of datasets."""
 
-from typing import Sequence
+from collections.abc import Sequence
 
 from sundog.solaris.storage import mnttab
 from sundog.solaris.storage.pool_status import read_unhealthy_pools

@@ -1,7 +1,8 @@
 """Lists and loads the keys of encrypted ZFS datasets: `zfs load-key` on illumos, and `zfs key -l` on Solaris."""
 
 import os
-from typing import Callable, NamedTuple
+from collections.abc import Callable
+from typing import NamedTuple
 
 from sundog.messages import msg
 from sundog.solaris.storage._listing import read_listing

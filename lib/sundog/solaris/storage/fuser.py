@@ -1,7 +1,8 @@
 """Finds the processes that use a file system with fuser(8), and their command names with ps(1)."""
 
 import re
-from typing import Mapping, NamedTuple, Optional, Sequence
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
 
 from sundog.errors import SundogError
 from sundog.messages import msg
@@ -68,7 +69,7 @@ def find_processes(run: Run, mountpoints: Sequence[str]) -> list[FileSystemUser]
     return list(processes.values())
 
 
-def _match_entries(pids: Sequence[int], usage: Mapping[str, str]) -> Optional[list[FileSystemUser]]:
+def _match_entries(pids: Sequence[int], usage: Mapping[str, str]) -> list[FileSystemUser] | None:
     """Pair the pids with the entries of each mount point. Return None if the entries cannot be told apart."""
     for pattern in (_PROCESS_ENTRY, _ORDERED_ENTRY):
         entries = [(place, *entry) for place, text in usage.items() for entry in pattern.findall(text) if any(entry)]

@@ -13,7 +13,8 @@ import struct
 import sys
 import threading
 from binascii import crc32
-from typing import Any, Iterator, Optional, Sequence
+from collections.abc import Iterator, Sequence
+from typing import Any
 
 LABEL_SIZE = 256 * 1024
 CONFIG_OFFSET = 16 * 1024
@@ -84,7 +85,7 @@ def list_device_names(vdev: Pairs) -> list[list[Any]]:
     return own + [pair for child in vdev.get("children", ()) for pair in list_device_names(child)]
 
 
-def parse_config(label: bytes) -> Optional[Pairs]:
+def parse_config(label: bytes) -> Pairs | None:
     """Return the configuration in a label, or None unless it is from a data or log device of an importable pool."""
     if len(label) < LABEL_SIZE or label[CONFIG_OFFSET] != XDR:
         return None
@@ -132,7 +133,7 @@ def is_multihost(label: bytes) -> bool:
     return newest[1]
 
 
-def read_device(path: str) -> Optional[Pairs]:
+def read_device(path: str) -> Pairs | None:
     """Return the contents of the two labels at the start of a device, or None if it has none or cannot be read."""
     try:
         descriptor = os.open(path, os.O_RDONLY | os.O_NONBLOCK)

@@ -3,7 +3,7 @@
 import contextlib
 import os
 import stat
-from typing import AbstractSet
+from collections.abc import Set as AbstractSet
 
 #: OmniOS writes this log below the zonepath when it boots without the zone's pool, as every host does that crashed
 #: while it ran the zone (svc-zones, sysboot; omniosorg/pkg5, shared/log.ksh).

@@ -1,6 +1,6 @@
 """Compares a path or a dataset's name with many others, at a cost that does not depend on their number."""
 
-from typing import Iterable
+from collections.abc import Iterable
 
 
 def list_enclosing(path: str) -> list[str]:

@@ -8,7 +8,7 @@ import contextlib
 import os
 import re
 import time
-from typing import Iterable, Optional, Sequence
+from collections.abc import Iterable, Sequence
 
 from sundog.solaris.storage.path_sets import PathSet
 from sundog.solaris.storage.zpool import ZPOOL, ImportablePool, parse_pools, parse_working_disks
@@ -89,7 +89,7 @@ def forget_raw_devices(pool: str) -> None:
         os.unlink(f"{CACHE_DIRECTORY}/{pool}.disks")
 
 
-def record_given_up(pool: str, epoch: Optional[int]) -> None:
+def record_given_up(pool: str, epoch: int | None) -> None:
     """Tell the coordinator that the start in this epoch takes missing devices out of the pool. None withdraws that."""
     path = f"{CACHE_DIRECTORY}/{pool}.given-up"
     with contextlib.suppress(OSError):

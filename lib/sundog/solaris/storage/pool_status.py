@@ -1,8 +1,9 @@
 """Parses the device states of imported pools from `zpool status`."""
 
 import re
+from collections.abc import Sequence
 from itertools import takewhile
-from typing import NamedTuple, Sequence
+from typing import NamedTuple
 
 from sundog.solaris.storage.zpool import SUSPENDED_MESSAGE, ZPOOL
 from sundog.system._answers import require_answer

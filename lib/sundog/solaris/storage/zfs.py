@@ -1,6 +1,7 @@
 """Manages ZFS file systems through zfs(8)."""
 
-from typing import NamedTuple, Sequence
+from collections.abc import Sequence
+from typing import NamedTuple
 
 from sundog.errors import SundogError
 from sundog.messages import msg

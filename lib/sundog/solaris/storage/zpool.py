@@ -1,7 +1,8 @@
 """Imports, exports and queries ZFS pools through zpool(8). Parses the output of both OpenZFS and older versions."""
 
 import re
-from typing import NamedTuple, Optional, Sequence
+from collections.abc import Sequence
+from typing import NamedTuple
 
 from sundog._cautions import interrupting_users
 from sundog.errors import ConfigProblem, SundogError
@@ -138,7 +139,7 @@ def list_imported(run: Run) -> dict[str, ImportedPool]:
     return pools if _NO_POOL.search(result.out) else require_rows(result, pools)
 
 
-def read_health(run: Run, pool: str) -> Optional[str]:
+def read_health(run: Run, pool: str) -> str | None:
     """Return the health of a pool, or None if it is not imported on this host. Raises CommandFailed."""
     imported = list_imported(run).get(pool)
     return imported.health if imported else None
@@ -164,7 +165,7 @@ def list_suspended(run: Run) -> tuple[str, ...]:
     return find_unhealthy(run).suspended
 
 
-def is_io_suspended(run: Run, pool: str) -> Optional[bool]:
+def is_io_suspended(run: Run, pool: str) -> bool | None:
     """Return whether the kernel reports a pool as suspended, or None if it gives no answer.
 
     The kernel immediately refuses to open a dataset of a suspended pool (zfs_ioctl.c, POOL_CHECK_SUSPENDED).
@@ -175,7 +176,7 @@ def is_io_suspended(run: Run, pool: str) -> Optional[bool]:
     return True if "I/O is currently suspended" in result.said else None
 
 
-def read_effective_health(run: Run, pool: str) -> Optional[str]:
+def read_effective_health(run: Run, pool: str) -> str | None:
     """Like `read_health`, but also return SUSPENDED if only `zpool status` reports that state."""
     listed_health = read_health(run, pool)
     return "SUSPENDED" if listed_health is not None and pool in list_suspended(run) else listed_health
@@ -329,7 +330,7 @@ def import_error(pool: str, result: CommandResult, force: bool) -> SundogError:
     return CommandFailed(result)
 
 
-def not_found_error(pool: str, said: Optional[str] = None) -> PoolNotFound:
+def not_found_error(pool: str, said: str | None = None) -> PoolNotFound:
     return PoolNotFound(
         msg("pool {pool} is on no device that this host sees", pool=pool),
         msg("compare 'zpool import' and 'format' here with a host that sees it"),

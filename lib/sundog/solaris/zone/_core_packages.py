@@ -8,7 +8,7 @@ zone cannot write and the next owner finds it.
 import contextlib
 import os
 import re
-from typing import Callable, Mapping, Optional
+from collections.abc import Callable, Mapping
 
 from sundog.atomic_files import write_atomically
 from sundog.errors import SundogError
@@ -30,7 +30,7 @@ _TIMEOUT_S = 60.0
 _MAX_REASON_LENGTH = 300
 
 #: The last answer for each root, with the time at which pkg had last modified that image.
-_answers: dict[str, tuple[Optional[int], dict[str, str]]] = {}
+_answers: dict[str, tuple[int | None, dict[str, str]]] = {}
 
 
 def list_on_host(run: Run) -> dict[str, str]:

@@ -6,7 +6,7 @@ replace a path after that check. The functions here follow no link below a zone'
 
 import errno
 import os
-from typing import Iterator
+from collections.abc import Iterator
 
 from sundog.system._untrusted_files import open_below, read_open_file
 

@@ -1,7 +1,7 @@
 """Measures what zones use of the processors, the memory and their pools. Nothing is run or read inside a zone."""
 
 import mmap
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog.solaris.storage._listing import read_listing
 from sundog.solaris.zone import zones
@@ -29,15 +29,15 @@ class ZoneCounters(NamedTuple):
     zone_id: int
     clock_s: float
     cpu_s: float
-    cpu_cap: Optional[float]
-    memory_bytes: Optional[int]
-    memory_cap_bytes: Optional[int]
+    cpu_cap: float | None
+    memory_bytes: int | None
+    memory_cap_bytes: int | None
 
 
 class ZoneSpace(NamedTuple):
     used_bytes: int
     available_bytes: int
-    quota_bytes: Optional[int]
+    quota_bytes: int | None
 
 
 def read_counters(run: Run) -> dict[str, ZoneCounters]:
@@ -68,7 +68,7 @@ def _parse(zone_id: int, found: dict[str, str]) -> ZoneCounters:
     )
 
 
-def read_space(run: Run, zone: str) -> Optional[ZoneSpace]:
+def read_space(run: Run, zone: str) -> ZoneSpace | None:
     """Return the space of the zonepath's dataset and all below it. Raises CommandFailed.
 
     Return None unless the zonepath has a dataset of its own, because the figures would include the zone's neighbours.

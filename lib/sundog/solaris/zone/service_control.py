@@ -2,7 +2,7 @@
 
 import contextlib
 import shlex
-from typing import Optional, Sequence
+from collections.abc import Sequence
 
 from sundog import polling
 from sundog.errors import SundogError
@@ -24,7 +24,7 @@ _POLLS_PER_DEPENDENCY_CHECK = 20
 def make_runner(run: Run, zone: str) -> Run:
     """Return a `Run` for the commands of solaris/smf.py, which then apply to the zone."""
 
-    def run_for_zone(argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> CommandResult:
+    def run_for_zone(argv: Sequence[str], *, timeout_s: float, input: str | None = None) -> CommandResult:
         # On illumos, a query needs no process in the zone. Solaris 11.4 does not have the option.
         if argv[0] != smf.SVCADM:
             result = run([argv[0], "-z", zone, *argv[1:]], timeout_s=timeout_s)
@@ -35,7 +35,7 @@ def make_runner(run: Run, zone: str) -> Run:
     return run_for_zone
 
 
-def wait_for_boot(host: Host, zone: str, timeout_s: Optional[float] = None) -> None:
+def wait_for_boot(host: Host, zone: str, timeout_s: float | None = None) -> None:
     """Wait until a zone that boots or reboots has its file systems and services, or cannot get them.
 
     Raises SundogError if the zone has halted.

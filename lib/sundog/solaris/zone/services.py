@@ -4,7 +4,7 @@ On illumos, svcs(1) and svcprop(1) have options for that, and one `svcs -Z` cove
 options with a usage error, so there the same commands run inside the zone, through zlogin(1).
 """
 
-from typing import Optional, Sequence
+from collections.abc import Sequence
 
 from sundog.solaris.smf import RESTARTER, SVCPROP, SVCS
 from sundog.system.run import CommandResult, Run
@@ -56,7 +56,7 @@ def temporary_milestone(run: Run, zone: str) -> str:
     return f"svc:/{milestone}" if milestone.startswith("milestone/") else milestone
 
 
-def is_responding(run: Run, zone: str) -> Optional[bool]:
+def is_responding(run: Run, zone: str) -> bool | None:
     """Return whether the zone's SMF responds, or None if the query did not reach it, as after a usage error."""
     result = query(run, zone, SVCS, ["-H", "-o", "state", RESTARTER])
     if result.flooded or result.ok and result.out.strip():

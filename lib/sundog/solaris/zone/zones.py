@@ -2,7 +2,8 @@
 
 import os
 import re
-from typing import NamedTuple, Optional, Sequence
+from collections.abc import Sequence
+from typing import NamedTuple
 
 from sundog.directories import is_own_file
 from sundog.errors import SundogError
@@ -77,7 +78,7 @@ def list_zones(run: Run) -> dict[str, Zone]:
     return by_name
 
 
-def read_running_id(run: Run, zone: str) -> Optional[int]:
+def read_running_id(run: Run, zone: str) -> int | None:
     """Return the zone's ID, which changes at each of its boots, or None if it is not running. Raises CommandFailed."""
     result = run([ZONEADM, "list", "-cp"], timeout_s=QUERY_TIMEOUT_S)
     if not result.ok:

@@ -2,7 +2,7 @@
 
 import json
 import re
-from typing import Match, Optional
+from re import Match
 
 from sundog.secret.redaction import REMOVED
 from sundog.support.anonymous.safe_words import is_common
@@ -32,7 +32,7 @@ class Anonymizer:
         self._standins = Anonymiser()
         self._mail_addresses: set[str] = set()
         self._learned: dict[str, str] = {}  # text -> kind
-        self._phrases: Optional[dict[str, str]] = None  # the same, as the text looks after _replace_shapes
+        self._phrases: dict[str, str] | None = None  # the same, as the text looks after _replace_shapes
         self._lengths: dict[str, list[int]] = {}  # first word -> lengths of phrases, the longest first
 
     def learn(self, kind: str, text: str) -> None:

@@ -5,7 +5,7 @@ import errno
 import os
 import re
 import signal
-from functools import lru_cache
+from functools import cache, lru_cache
 from pathlib import Path
 
 import sundog
@@ -24,7 +24,7 @@ intervention manually possibly resulting unaffected deactivated successfully con
 """
 
 
-@lru_cache(maxsize=None)
+@cache
 def common_words() -> frozenset[str]:
     """Return the words in lower case. A word is a run of ASCII letters."""
     texts = [

@@ -4,7 +4,7 @@ A check returns a description of the deviation, or "" if it passes. It changes n
 """
 
 import os
-from typing import Sequence
+from collections.abc import Sequence
 
 from sundog import fmris
 from sundog.errors import SundogError

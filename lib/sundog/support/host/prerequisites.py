@@ -3,7 +3,6 @@
 import os
 import socket
 from ipaddress import ip_address
-from typing import Optional
 
 from sundog.config.model import Cluster, DiskHolder, LanLink, PassiveHolder, SerialLink, WitnessHolder
 from sundog.config.sections.heartbeat_links import Link, address_on
@@ -91,7 +90,7 @@ def check_link(cluster: Cluster, name: str, link: Link) -> list[str]:
     return check_partition(msg("link {link}", link=link.name), beating.on(name)) if beating else []
 
 
-def check_device(label: str, device: Optional[str], remedy: str) -> list[str]:
+def check_device(label: str, device: str | None, remedy: str) -> list[str]:
     """Return the problem with a device, if any. If `device` is None, there is nothing to check."""
     if device is None or os.access(device, os.R_OK | os.W_OK):
         return []

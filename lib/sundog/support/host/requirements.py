@@ -3,7 +3,8 @@
 The rows follow the manuals and sources. Requirements that can only be tested by changing the host are not listed.
 """
 
-from typing import Any, Callable, Collection, NamedTuple
+from collections.abc import Callable, Collection
+from typing import Any, NamedTuple
 
 from sundog._cautions import after_drain, with_orderly_reboot
 from sundog.errors import SundogError

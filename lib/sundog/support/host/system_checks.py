@@ -8,7 +8,7 @@ import glob
 import os
 import socket
 import time
-from typing import Mapping
+from collections.abc import Mapping
 
 from sundog.messages import join, msg, strerror
 from sundog.resource import zpool

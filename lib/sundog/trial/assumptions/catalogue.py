@@ -4,7 +4,6 @@ They come last in a self-test, because they fill the pool with copies and leave 
 """
 
 from functools import partial
-from typing import Optional
 
 from sundog.messages import msg
 from sundog.trial.steps import Assumption, FeatureAbsent, TrialHost, TrialStep
@@ -86,7 +85,7 @@ _CHECKS = {
 def assumption_steps(here: TrialHost, brand: str, has_second_host: bool = False) -> list[TrialStep]:
     """Return a step for each assumption. The steps of two hosts check POOL_IN_USE themselves."""
 
-    def build(assumption: Assumption, needs: list[str], absent: Optional[str] = None) -> TrialStep:
+    def build(assumption: Assumption, needs: list[str], absent: str | None = None) -> TrialStep:
         if "zone" in needs and not brand:
             absent = msg("--no-zone was given")
         if absent:

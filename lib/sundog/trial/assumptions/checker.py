@@ -3,7 +3,7 @@
 import contextlib
 import os
 import shutil
-from typing import Callable
+from collections.abc import Callable
 
 from sundog.drill.events import NotTried
 from sundog.drill.zone_copy import copy_name

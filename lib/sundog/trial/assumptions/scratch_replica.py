@@ -10,8 +10,8 @@ import math
 import os
 import shutil
 import threading
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from typing import Callable, Iterator, Sequence
 
 from sundog import directories
 from sundog.config.replica_fields import ReplicatedDataset

@@ -2,8 +2,8 @@
 
 import contextlib
 import os
+from collections.abc import Iterator, Sequence
 from functools import cached_property
-from typing import Iterator, Sequence
 
 from sundog.messages import msg
 from sundog.replication.drill_site import MOUNTS

@@ -4,7 +4,7 @@ svcadm, svccfg and svcprop check access through `Caller`. The RBAC databases are
 other than root.
 """
 
-from typing import Callable, Optional, Sequence
+from collections.abc import Callable, Sequence
 
 from sunlab.smf.configd.properties import Group, Groups, values
 from sunlab.smf.configd.repository import Entity, Instance
@@ -43,7 +43,7 @@ def auths_to_set_value(view: Groups, group: str, kind: str, prop: str) -> list[s
     return [*auths_to_change_group(view, group, kind), *values(view, group, "value_authorization")]
 
 
-def auths_to_read(group_name: str, group: Group) -> Optional[list[str]]:
+def auths_to_read(group_name: str, group: Group) -> list[str] | None:
     """Return the authorisations that allow a user to read the group's values, or None if everybody may read them."""
     view = {group_name: group}
     if group.type != "application" or not values(view, group_name, "read_authorization"):
@@ -57,7 +57,7 @@ class Caller:
     def __init__(self, uid: int, lookup: "Callable[[int], Sequence[str]] | None" = None) -> None:
         self.uid = uid
         self.lookup = lookup or _lookup_auths
-        self.auths: Optional[Sequence[str]] = None
+        self.auths: Sequence[str] | None = None
 
     def has_any_auth(self, names: Sequence[str]) -> bool:
         if self.uid == 0:

@@ -5,7 +5,7 @@ The rules are those that the DTDs of both systems share: the elements and their 
 """
 
 import re
-from typing import Iterator
+from collections.abc import Iterator
 from xml.etree.ElementTree import Element
 
 PATH = "/usr/share/lib/xml/dtd/service_bundle.dtd.1"

@@ -1,9 +1,10 @@
 """Parses the FMRIs of services and instances, and matches them against patterns (svcs(1) OPERANDS, smf(7)). No I/O."""
 
 import re
+from collections.abc import Callable, Iterable
 from fnmatch import translate
 from functools import lru_cache
-from typing import Callable, Iterable, NamedTuple, Optional
+from typing import NamedTuple
 
 SCHEME = "svc:/"
 #: An identifier, after an optional provider and a comma. Only the provider may contain dots (libuutil, uu_ident.c).
@@ -19,14 +20,14 @@ class Fmri(NamedTuple):
     """The name of a service or, if `instance` is set, of an instance."""
 
     service: str
-    instance: Optional[str]
+    instance: str | None
 
     def __str__(self) -> str:
         return SCHEME + self.service + (f":{self.instance}" if self.instance is not None else "")
 
 
 @lru_cache(4096)
-def parse(text: str) -> Optional[Fmri]:
+def parse(text: str) -> Fmri | None:
     """Parse a full FMRI, `svc:/S[:I]` or `svc://localhost/S[:I]`, ignoring any `/:properties/...`.
 
     Return None if it is invalid.

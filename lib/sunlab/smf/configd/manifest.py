@@ -3,7 +3,7 @@
 Of a template, only the parts that svcs(1) shows are kept: common name, manual pages, links and description.
 """
 
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 from xml.etree import ElementTree
 
 from sunlab.smf.configd import dtd
@@ -64,7 +64,7 @@ class EntityDef:
 
 
 class InstanceDef(EntityDef):
-    def __init__(self, name: str, enabled: Optional[str]) -> None:
+    def __init__(self, name: str, enabled: str | None) -> None:
         super().__init__()
         self.name = name
         self.enabled = enabled

@@ -4,7 +4,8 @@ No I/O.
 """
 
 import re
-from typing import Mapping, NamedTuple, Optional
+from collections.abc import Mapping
+from typing import NamedTuple
 
 TYPES = (
     "boolean",
@@ -51,7 +52,7 @@ class Group(NamedTuple):
 Groups = dict[str, Group]
 
 
-def find_value_error(kind: str, value: str) -> Optional[str]:
+def find_value_error(kind: str, value: str) -> str | None:
     """Return the reason why `value` is not valid for the type `kind`, or None if it is valid."""
     shape = _VALUE_PATTERNS.get(kind)
     if kind not in TYPES:

@@ -6,7 +6,8 @@ in place, so taking a snapshot only copies two dictionaries.
 """
 
 import zlib
-from typing import Iterator, NamedTuple, Optional, Union
+from collections.abc import Iterator
+from typing import NamedTuple
 
 from sunlab.smf.configd.fmri import Fmri
 from sunlab.smf.configd.properties import Group, Groups, Prop, compose, set_property
@@ -61,7 +62,7 @@ class Service:
         return Fmri(self.name, None)
 
 
-Entity = Union[Service, Instance]
+Entity = Service | Instance
 
 
 def fingerprint(text: str) -> str:
@@ -77,13 +78,13 @@ class Repository:
         self.manifests: dict[str, str] = {}  # path -> fingerprint of each manifest imported
         self.changed = False
 
-    def find(self, name: Fmri) -> Optional[Entity]:
+    def find(self, name: Fmri) -> Entity | None:
         service = self.services.get(name.service)
         if service is None or name.instance is None:
             return service
         return service.instances.get(name.instance)
 
-    def instance(self, name: Fmri) -> Optional[Instance]:
+    def instance(self, name: Fmri) -> Instance | None:
         entity = self.find(name)
         return entity if isinstance(entity, Instance) else None
 

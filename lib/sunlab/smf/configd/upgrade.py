@@ -9,8 +9,6 @@ A property that still has the value of the last import takes the manifest's valu
 changed is kept, with a warning. general/enabled and general/restarter are never upgraded.
 """
 
-from typing import Optional
-
 from sunlab.smf.configd.fmri import Fmri, parse
 from sunlab.smf.configd.manifest import DependentDef, EntityDef, GroupDef, InstanceDef, ManifestInvalid, ServiceDef
 from sunlab.smf.configd.properties import Group, Groups, Prop, first_value
@@ -168,7 +166,7 @@ def _upgrade_groups(
     entity: Entity,
     definition: EntityDef,
     old: Groups,
-    running: Optional[Groups],
+    running: Groups | None,
     result: ImportResult,
 ) -> None:
     """Upgrade the groups of one entity.
@@ -193,7 +191,7 @@ def _upgrade_old_group(
     entity: Entity,
     name: str,
     last: Group,
-    wanted: Optional[GroupDef],
+    wanted: GroupDef | None,
     running: Groups,
     result: ImportResult,
 ) -> None:
@@ -355,12 +353,12 @@ def _drop_dependent(
 
 
 def _add_dependent(
-    repository: Repository, entity: Entity, wanted: DependentDef, last: Optional[Group], result: ImportResult
+    repository: Repository, entity: Entity, wanted: DependentDef, last: Group | None, result: ImportResult
 ) -> None:
     """Add the dependency group to the target, and record it in this entity's `dependents` group."""
     name = _parse_target(wanted.target)
     group = _build_dependency(wanted, entity.fmri)
-    target: Optional[Entity] = repository.find(name)
+    target: Entity | None = repository.find(name)
     if target is None:
         target = (
             repository.service(name.service)

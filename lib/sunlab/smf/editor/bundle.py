@@ -1,7 +1,6 @@
 """svccfg's subcommands for bundles: import, validate, inventory, apply, export, archive and extract (svccfg(8))."""
 
 import os
-from typing import Optional
 
 from sunlab.smf.command_line import UsageError, parse_options
 from sunlab.smf.configd import manifest, upgrade
@@ -234,7 +233,7 @@ def extract(session: SvccfgSession, words: tuple[Word, ...]) -> None:
     )
 
 
-def parse_export_arguments(words: tuple[Word, ...]) -> tuple[tuple[dict[str, str], list[str]], Optional[str]]:
+def parse_export_arguments(words: tuple[Word, ...]) -> tuple[tuple[dict[str, str], list[str]], str | None]:
     given, file = syntax.split_redirection(words)
     try:
         options, names = parse_options(given, "a")
@@ -243,7 +242,7 @@ def parse_export_arguments(words: tuple[Word, ...]) -> tuple[tuple[dict[str, str
     return (dict(options), names), file
 
 
-def write_output(session: SvccfgSession, file: Optional[str], text: str) -> None:
+def write_output(session: SvccfgSession, file: str | None, text: str) -> None:
     if file is None:
         session.reply.out(text.rstrip("\n"))
         return

@@ -1,6 +1,7 @@
 """Builds the XML that svccfg's export, archive and extract write (service_bundle(5); svccfg_libscf.c, export_*)."""
 
-from typing import TYPE_CHECKING, Callable, Iterable, Optional
+from collections.abc import Callable, Iterable
+from typing import TYPE_CHECKING
 from xml.etree import ElementTree
 
 from sunlab.smf.configd.fmri import parse
@@ -218,7 +219,7 @@ def _export_template(groups: Groups) -> list[Element]:
     return [element] if element.find("common_name") is not None else []
 
 
-def _export_documentation(groups: Groups, name: str) -> Optional[Element]:
+def _export_documentation(groups: Groups, name: str) -> Element | None:
     if name.startswith("tm_doc_"):
         return Element("doc_link", {key: first_value(groups, name, key) for key in ("name", "uri")})
     page = {key: first_value(groups, name, key) for key in ("title", "section", "manpath")}

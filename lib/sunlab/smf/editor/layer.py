@@ -4,8 +4,9 @@ listprop -l, delcust).
 The lab models two of the four layers, manifest and admin. Nothing installs system or site profiles.
 """
 
+from collections.abc import Iterator
 from fnmatch import fnmatchcase
-from typing import Iterator, NamedTuple
+from typing import NamedTuple
 
 from sunlab.smf.configd.properties import Groups, Prop
 from sunlab.smf.configd.repository import Entity, Instance

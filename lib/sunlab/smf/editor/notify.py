@@ -4,7 +4,7 @@ svcs -n).
 They are stored in the entity or, for all services, in svc:/system/svc/global:default. The lab sends no mail.
 """
 
-from typing import Iterator
+from collections.abc import Iterator
 
 from sunlab.smf.configd.properties import Group, Prop, first_value
 from sunlab.smf.configd.repository import Entity

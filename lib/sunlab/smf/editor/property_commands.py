@@ -1,7 +1,6 @@
 """svccfg's subcommands for property groups and properties (svccfg(8); svccfg_libscf.c)."""
 
 from fnmatch import fnmatchcase
-from typing import Optional
 
 from sunlab.smf.command_line import UsageError, parse_options
 from sunlab.smf.configd.fmri import is_valid_fmri, is_valid_name
@@ -106,7 +105,7 @@ def split_property_path(session: SvccfgSession, path: str) -> tuple[str, str]:
     return group, prop
 
 
-def parse_type(text: Optional[str]) -> Optional[str]:
+def parse_type(text: str | None) -> str | None:
     """Parse a type such as `astring:`. Return None if no type was given."""
     if text is None:
         return None
@@ -115,7 +114,7 @@ def parse_type(text: Optional[str]) -> Optional[str]:
     return text[:-1]
 
 
-def inherited_type(entity: Entity, group: str, prop: str) -> Optional[str]:
+def inherited_type(entity: Entity, group: str, prop: str) -> str | None:
     """Return the type that an instance's new property inherits from its service, or None."""
     if not isinstance(entity, Instance) or group not in entity.service.groups:
         return None
@@ -144,7 +143,7 @@ def addpropvalue(session: SvccfgSession, words: tuple[Word, ...]) -> None:
     add_value(session, path, rest[0] if len(rest) == 2 else None, rest[-1])
 
 
-def add_value(session: SvccfgSession, path: str, given: Optional[str], value: str) -> None:
+def add_value(session: SvccfgSession, path: str, given: str | None, value: str) -> None:
     entity = session.entity_to_change()
     group, prop = split_property_path(session, path)
     kind = parse_type(given)

@@ -1,7 +1,8 @@
 """The state of one run of svccfg, which its subcommands share."""
 
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Callable, Iterator, Optional
+from typing import TYPE_CHECKING
 
 from sunlab.smf.configd.authorisation import Caller
 from sunlab.smf.configd.repository import Entity, Instance
@@ -24,8 +25,8 @@ class SvccfgSession:
         self.request = request
         self.reply = reply
         self.verbose = verbose
-        self.entity: Optional[Entity] = None
-        self.snapshot: Optional[str] = None
+        self.entity: Entity | None = None
+        self.snapshot: str | None = None
         self.caller = Caller(request.uid)
         self.checks_hashes = False  # import skips manifests that are unchanged since their last import
         self.source = ""  # the command file; empty if the command was given as operands

@@ -1,7 +1,8 @@
 """Parses svccfg's command language (svccfg.l, svccfg.y): words, quoted strings and multi-line value lists. No I/O."""
 
 import re
-from typing import Iterator, NamedTuple, Optional
+from collections.abc import Iterator
+from typing import NamedTuple
 
 MAX_TOKEN_BYTES = 1024  # bytes (YYLMAX)
 
@@ -98,7 +99,7 @@ class Assignment(NamedTuple):
     """`group/property = [type:] value` or `(values)`. `kind` is the type as written, with its colon."""
 
     path: str
-    kind: Optional[str]
+    kind: str | None
     values: tuple[Word, ...]
     is_list: bool
 
@@ -120,7 +121,7 @@ def parse_assignment(words: tuple[Word, ...]) -> Assignment:
     return Assignment(words[0].text, kind, tuple(rest), False)
 
 
-def split_redirection(words: tuple[Word, ...]) -> tuple[list[str], Optional[str]]:
+def split_redirection(words: tuple[Word, ...]) -> tuple[list[str], str | None]:
     """Return the operands, and the file after `>` or None. Raise `SvccfgSyntaxError` if they are malformed."""
     signs = [at for at, word in enumerate(words) if word.kind == ">"]
     if not signs:

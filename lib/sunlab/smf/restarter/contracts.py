@@ -13,7 +13,8 @@ import errno
 import os
 import signal
 import struct
-from typing import Callable, Mapping, NamedTuple, Optional, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from typing import NamedTuple
 
 CLONE3 = 435
 CLONE_INTO_CGROUP = 0x200000000
@@ -115,7 +116,7 @@ class Contracts:
             os.close(descriptor)
         return True
 
-    def find_by_pid(self, pid: int) -> Optional[int]:
+    def find_by_pid(self, pid: int) -> int | None:
         """Return the contract of a process or zombie, or None if it is in none of ours."""
         try:
             with open(f"/proc/{pid}/cgroup", encoding="ascii") as file:

@@ -5,7 +5,7 @@ svc.startd still owns the graph, so it decides which dependencies are satisfied 
 state changes only when the restarter reports it.
 """
 
-from typing import Optional, Protocol
+from typing import Protocol
 
 from sunlab.smf.configd.fmri import MASTER
 from sunlab.smf.restarter.messages import (
@@ -37,7 +37,7 @@ class MasterRestarter(Protocol):
     orders: list[Order]
     propagation: Propagation
 
-    def set_state(self, unit: Unit, state: str, next_state: str, aux: str, cause: Optional[str] = None) -> None: ...
+    def set_state(self, unit: Unit, state: str, next_state: str, aux: str, cause: str | None = None) -> None: ...
 
     def run_deferred(self, unit: Unit) -> None: ...
 

@@ -3,7 +3,7 @@
 An evaluation returns 1 (satisfied), 0 (not satisfied yet) or -1 (not satisfiable without an administrator).
 """
 
-from typing import Callable, Iterator
+from collections.abc import Callable, Iterator
 
 from sunlab.smf.restarter.instance_spec import FILE, Dependency, InstanceSpec
 

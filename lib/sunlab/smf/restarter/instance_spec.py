@@ -3,7 +3,7 @@
 No I/O.
 """
 
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 from sunlab.smf.configd.fmri import MASTER, parse
 from sunlab.smf.configd.properties import NO_LIMIT, Groups, first_value, values
@@ -27,7 +27,7 @@ class InstanceSpec(NamedTuple):
     invalid: bool = False  # a dependency group cannot be read
     events: frozenset[str] = frozenset(("exit", "signal", "core", "hwerr"))  # contract events that stop the instance
     timeout_retry: bool = True
-    critical: Optional[tuple[int, float]] = None  # the instance's own restart limit: (starts, mean gap in seconds)
+    critical: tuple[int, float] | None = None  # the instance's own restart limit: (starts, mean gap in seconds)
     restarter: str = MASTER
     stopped_by_kill: bool = False  # its stop method is :kill
 
@@ -69,7 +69,7 @@ def read_spec(view: Groups) -> InstanceSpec:
     )
 
 
-def _read_dependency(view: Groups, name: str) -> Optional[Dependency]:
+def _read_dependency(view: Groups, name: str) -> Dependency | None:
     """Read one dependency group. Return None if its grouping, its restart_on or an FMRI is invalid."""
     grouping = first_value(view, name, "grouping")
     restart_on = first_value(view, name, "restart_on")
@@ -90,12 +90,12 @@ def _read_dependency(view: Groups, name: str) -> Optional[Dependency]:
     return Dependency(name, grouping, restart_on, tuple(entities))
 
 
-def _parse_count(text: str) -> Optional[int]:
+def _parse_count(text: str) -> int | None:
     """Parse a whole number. Return None if the property is absent or not a number, which counts as absent."""
     return int(text) if text.isdigit() else None
 
 
-def timeout_s(view: Groups, method: str) -> Optional[float]:
+def timeout_s(view: Groups, method: str) -> float | None:
     """Return the method's timeout in seconds, or None if it has none (0, -1, no property, or not a number)."""
     text = first_value(view, method, "timeout_seconds", "0")
     return None if text == NO_LIMIT else _parse_count(text) or None

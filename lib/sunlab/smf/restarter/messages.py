@@ -1,6 +1,6 @@
 """The events that svc.startd's state machine receives, and the orders that it returns."""
 
-from typing import NamedTuple, Union
+from typing import NamedTuple
 
 from sunlab.smf.restarter.instance_spec import InstanceSpec
 
@@ -105,20 +105,20 @@ class StateReported(NamedTuple):
     aux: str
 
 
-Event = Union[
-    RestarterBound,
-    RestarterUnbound,
-    StateReported,
-    InstanceBroken,
-    Loaded,
-    Removed,
-    Enabled,
-    ActionRequested,
-    MethodDone,
-    Fault,
-    ChildExited,
-    DelayExpired,
-]
+Event = (
+    RestarterBound
+    | RestarterUnbound
+    | StateReported
+    | InstanceBroken
+    | Loaded
+    | Removed
+    | Enabled
+    | ActionRequested
+    | MethodDone
+    | Fault
+    | ChildExited
+    | DelayExpired
+)
 
 
 class Run(NamedTuple):
@@ -179,4 +179,4 @@ class NotifyRestarter(NamedTuple):
     detail: str = ""
 
 
-Order = Union[NotifyRestarter, Run, Abandon, State, TakeStartSnapshot, Log, DisableTemporarily, Delay]
+Order = NotifyRestarter | Run | Abandon | State | TakeStartSnapshot | Log | DisableTemporarily | Delay

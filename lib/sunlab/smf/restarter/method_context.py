@@ -9,7 +9,7 @@ import grp
 import os
 import pwd
 import re
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 from sunlab.smf.configd.properties import Groups, first_value, values
 
@@ -41,7 +41,7 @@ class MethodContext(NamedTuple):
     environment: dict[str, str] = {}
     uid: int = 0
     gid: int = 0
-    groups: Optional[list[int]] = None  # None: keep the credentials of svc.startd
+    groups: list[int] | None = None  # None: keep the credentials of svc.startd
     unmodelled: str = ""  # properties that have no effect in the lab, for the log
 
 

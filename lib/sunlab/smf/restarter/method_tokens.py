@@ -3,7 +3,7 @@
 No I/O.
 """
 
-from typing import Callable, Optional, Sequence
+from collections.abc import Callable, Sequence
 
 from sunlab.smf.configd.properties import quote_for_token
 
@@ -12,7 +12,7 @@ class TokenInvalid(Exception):
     """A token is unknown, or names a property that does not exist (EINVAL in svc.startd)."""
 
 
-PropertyLookup = Callable[[Optional[str], str, str], Optional[Sequence[str]]]
+PropertyLookup = Callable[[str | None, str, str], Sequence[str] | None]
 
 
 def expand(text: str, *, method: str, service: str, instance: str, look: PropertyLookup) -> str:
@@ -53,7 +53,7 @@ def _expand_property(token: str, look: PropertyLookup) -> str:
     if token[-1:] in (",", ":"):
         separator = token[-1]
         token = token[:-1]
-    fmri: Optional[str] = None
+    fmri: str | None = None
     if token.startswith("svc:"):
         fmri, _, token = token.partition("/:properties/")
     group, slash, name = token.rpartition("/")

@@ -8,7 +8,8 @@ import os
 import re
 import signal
 import time
-from typing import Callable, NamedTuple, Optional
+from collections.abc import Callable
+from typing import NamedTuple
 
 from sunlab.smf.configd.fmri import MASTER, log_name, parse
 from sunlab.smf.configd.properties import Groups, first_value
@@ -41,7 +42,7 @@ class StartRecord(NamedTuple):
     """The process and the result of a start method."""
 
     pid: int  # 0 if the method needed no process
-    status: Optional[int] = None  # the wait(2) status; None while the method runs
+    status: int | None = None  # the wait(2) status; None while the method runs
     at: int = 0  # ns since the epoch
 
 
@@ -57,7 +58,7 @@ class RunningMethod:
         self.text = ""  # the command
         self.pid = 0
         self.contract = 0
-        self.deadline: Optional[float] = None
+        self.deadline: float | None = None
         self.timed_out = False
         self.emptying = False  # the method has succeeded, but the service's contract is not empty yet
 
@@ -284,7 +285,7 @@ class MethodRunner:
         self.last_results[running.fmri] = outcome
         self.report(outcome)
 
-    def on_contract_empty(self, contract: int) -> Optional[str]:
+    def on_contract_empty(self, contract: int) -> str | None:
         """Handle a contract that has become empty.
 
         Return the instance whose service contract it was, or None if there is none or the instance was stopping.
@@ -313,7 +314,7 @@ class MethodRunner:
             )
             self.contracts.signal(contract, signal.SIGKILL)
 
-    def next_deadline(self) -> Optional[float]:
+    def next_deadline(self) -> float | None:
         running = self.running.values()
         return min((r.deadline for r in running if r.deadline is not None and not r.timed_out), default=None)
 
@@ -329,11 +330,11 @@ class MethodRunner:
 
     # --- helpers
 
-    def instance(self, fmri: str) -> Optional[Instance]:
+    def instance(self, fmri: str) -> Instance | None:
         name = parse(fmri)
         return self.repository.instance(name) if name is not None else None
 
-    def lookup_property(self, instance: Instance, other: Optional[str], group: str, name: str) -> Optional[list[str]]:
+    def lookup_property(self, instance: Instance, other: str | None, group: str, name: str) -> list[str] | None:
         """Return the values of a token's property from the running snapshot, or else from the current values; None if
         it is in neither.
         """
@@ -363,7 +364,7 @@ def _describe_missing_method(view: Groups, method: str) -> str:
     return f"Method property group '{method}' is not present."
 
 
-def parse_kill_signal(command: str) -> Optional[int]:
+def parse_kill_signal(command: str) -> int | None:
     """Return the signal of `:kill [-SIG|-n]`, or None if the command does not have this form and so goes to
     the shell.
     """

@@ -5,7 +5,7 @@ methods and tracks the contracts. Events and orders are defined in restarter/mes
 transition is deferred until the transition has ended.
 """
 
-from typing import Callable, Mapping, Optional
+from collections.abc import Callable, Mapping
 
 from sunlab.smf.configd.fmri import GOALS, MASTER
 from sunlab.smf.restarter import graph as g
@@ -56,7 +56,7 @@ class StartdMachine:
         self.is_halting = False  # halt(8) has ended svc.startd, so nothing more is started
         self.now = 0.0
         self.orders: list[Order] = []
-        self.blocker: Optional[Unit] = None  # see hold_methods
+        self.blocker: Unit | None = None  # see hold_methods
         self.held_runs: list[Run] = []
 
     def step(self, now: float, event: Event) -> list[Order]:
@@ -454,7 +454,7 @@ class StartdMachine:
 
     # --- states
 
-    def set_state(self, unit: Unit, state: str, next_state: str, aux: str, cause: Optional[str] = None) -> None:
+    def set_state(self, unit: Unit, state: str, next_state: str, aux: str, cause: str | None = None) -> None:
         """Change an instance's state and propagate the change. `cause` is the kind of stop that its dependents see."""
         was_running = unit.running
         unit.state = state

@@ -3,7 +3,7 @@
 The rule differs by platform (startd.h, startd/method.c). No I/O.
 """
 
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 from sunlab.platform import Platform
 
@@ -20,7 +20,7 @@ class Throttle(NamedTuple):
     # this many failed exits of a child service, at more than one a second, delay its next start by 1 s
     child_count: int
 
-    def is_exceeded(self, start_times: list[float], own_limit: Optional[tuple[int, float]]) -> bool:
+    def is_exceeded(self, start_times: list[float], own_limit: tuple[int, float] | None) -> bool:
         """Return whether the instance is restarting too quickly.
 
         `start_times` holds all attempts since the counter was reset, the current one last. `own_limit` is the

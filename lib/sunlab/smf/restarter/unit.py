@@ -1,6 +1,6 @@
 """The state of one instance in svc.startd's state machine, and the classification of method results. No I/O."""
 
-from typing import Callable, Mapping
+from collections.abc import Callable, Mapping
 
 from sunlab.smf.restarter.graph import Vertex
 from sunlab.smf.restarter.instance_spec import InstanceSpec

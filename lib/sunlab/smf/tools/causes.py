@@ -5,7 +5,6 @@ its own cause.
 """
 
 import os
-from typing import Optional
 
 from sunlab.smf.configd.fmri import MASTER, parse
 from sunlab.smf.configd.properties import first_value, values
@@ -34,7 +33,7 @@ class InstanceNode:
         self.since = float(value("state_timestamp", "0"))
         self.logfile = value("logfile", "")
         # cause -> next hop towards it, or None for this instance
-        self.causes: Optional[dict[str, Optional[InstanceNode]]] = None
+        self.causes: dict[str, InstanceNode | None] | None = None
         self.absent: list[str] = []  # dependencies that do not exist
         self.waiting: dict[str, InstanceNode] = {}  # the instances that wait for it directly
         self.restarter_bad = ""  # invalid or absent
@@ -172,7 +171,7 @@ class CauseAnalysis:
             return []
         return [candidate for candidate in candidates if not candidate.is_running]
 
-    def _resolve_entity(self, entity: str) -> Optional[list[InstanceNode]]:
+    def _resolve_entity(self, entity: str) -> list[InstanceNode] | None:
         """Return the instances of an entity, or None if the service or instance does not exist."""
         name = parse(entity)
         target = self.repository.find(name) if name is not None else None

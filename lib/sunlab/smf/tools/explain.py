@@ -2,7 +2,8 @@
 
 import signal
 import time
-from typing import TYPE_CHECKING, Collection, Iterator, NamedTuple
+from collections.abc import Collection, Iterator
+from typing import TYPE_CHECKING, NamedTuple
 
 from sunlab.smf.command_line import resolve_operands
 from sunlab.smf.configd.fmri import parse

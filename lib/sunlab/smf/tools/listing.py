@@ -2,7 +2,8 @@
 
 import os
 import time
-from typing import TYPE_CHECKING, Collection, Iterator
+from collections.abc import Collection, Iterator
+from typing import TYPE_CHECKING
 
 from sunlab.smf.configd.fmri import MASTER, parse
 from sunlab.smf.configd.properties import NEEDS_QUOTES, Groups, first_value, quote_for_display, values

@@ -2,7 +2,7 @@
 
 import signal
 import time
-from typing import TYPE_CHECKING, Optional
+from typing import TYPE_CHECKING
 
 from sunlab.smf.command_line import UsageError, apply_to_operands, options_by_letter, parse_options
 from sunlab.smf.configd import incomplete_instances
@@ -104,7 +104,7 @@ class SvcadmCommand:
         self.verbose = verbose
         self.caller = Caller(request.uid)
 
-    def execute(self, command: str, operands: list[str], state: Optional[str]) -> int:
+    def execute(self, command: str, operands: list[str], state: str | None) -> int:
         if len(self.options.get("c", "")) >= COMMENT_MAX:
             self.reply.err("svcadm: disable -c comment too long.")
             return 1
@@ -130,7 +130,7 @@ class SvcadmCommand:
                 return 2
             act = self.degrade if marked == "degraded" else self.mark
 
-        def act_if_allowed(instance: Instance) -> Optional[int]:
+        def act_if_allowed(instance: Instance) -> int | None:
             is_allowed = self.may_set_enabled if command in ("enable", "disable") else self.caller.may_act
             if not is_allowed(instance):
                 self.reply.err(f"svcadm: {instance.fmri}: Permission denied.")
@@ -151,7 +151,7 @@ class SvcadmCommand:
 
     # --- enable and disable
 
-    def enable(self, instance: Instance) -> Optional[int]:
+    def enable(self, instance: Instance) -> int | None:
         if "r" not in self.options:
             self.set_enabled(instance, True)
             return None
@@ -164,7 +164,7 @@ class SvcadmCommand:
             self.set_enabled(name, True)
         return None
 
-    def disable(self, instance: Instance) -> Optional[int]:
+    def disable(self, instance: Instance) -> int | None:
         self.set_enabled(instance, False)
         return None
 
@@ -225,7 +225,7 @@ class SvcadmCommand:
         self.print_verbose(instance, f"Action {prop} set for %.")
         self.startd.queue.append(ActionRequested(str(instance.fmri), what, aux, immediate))
 
-    def restart(self, instance: Instance) -> Optional[int]:
+    def restart(self, instance: Instance) -> int | None:
         contract = self.startd.methods.primary.get(str(instance.fmri))
         if "d" in self.options:
             self.print_verbose(instance, "Action dodump set for %.")
@@ -234,7 +234,7 @@ class SvcadmCommand:
         self.request_action(instance, "restart", "restart")
         return None
 
-    def refresh(self, instance: Instance) -> Optional[int]:
+    def refresh(self, instance: Instance) -> int | None:
         self.startd.refresh([instance.fmri])
         self.request_action(instance, "refresh", "refresh")
         return None
@@ -242,19 +242,19 @@ class SvcadmCommand:
     def request_aux_state(self) -> str:
         return "administrative_request" if self.request.terminal else "service_request"
 
-    def mark(self, instance: Instance) -> Optional[int]:
+    def mark(self, instance: Instance) -> int | None:
         # -I and -t are parsed but have no effect, as in illumos.
         self.request_action(instance, "maintenance", "maint_on", self.request_aux_state())
         return None
 
-    def degrade(self, instance: Instance) -> Optional[int]:
+    def degrade(self, instance: Instance) -> int | None:
         if first_value(instance.groups, "restarter", "state") != "online":
             self.reply.err(f'svcadm: Instance "{instance.fmri}" is not online.')
             return 1
         self.request_action(instance, "degraded", "degraded", self.request_aux_state())
         return None
 
-    def clear(self, instance: Instance) -> Optional[int]:
+    def clear(self, instance: Instance) -> int | None:
         state = first_value(instance.groups, "restarter", "state")
         if state == "degraded":
             self.request_action(instance, "restore", "restore")
@@ -301,7 +301,7 @@ class SvcadmCommand:
             return 1
         chosen: list[str] = []
 
-        def choose(instance: Instance) -> Optional[int]:
+        def choose(instance: Instance) -> int | None:
             chosen.append(str(instance.fmri))
             return None
 

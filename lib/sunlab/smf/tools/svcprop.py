@@ -1,6 +1,7 @@
 """svcprop(1): prints property values, by default from the running snapshot (cmd/svc/svcprop)."""
 
-from typing import TYPE_CHECKING, Iterator, NamedTuple
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, NamedTuple
 
 from sunlab.smf.command_line import UsageError, options_by_letter, parse_exact, parse_options
 from sunlab.smf.configd.authorisation import Caller

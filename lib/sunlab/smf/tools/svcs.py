@@ -2,7 +2,8 @@
 
 import os
 import time
-from typing import TYPE_CHECKING, Callable, Iterable, NamedTuple, Optional
+from collections.abc import Callable, Iterable
+from typing import TYPE_CHECKING, NamedTuple
 
 from sunlab.smf.command_line import UsageError, options_by_letter, parse_options, resolve_operands
 from sunlab.smf.configd import incomplete_instances
@@ -277,7 +278,7 @@ def _parse_restarters(startd: "Startd", pairs: list[tuple[str, str]]) -> list[Fm
     return wanted
 
 
-def _restarter(instance: Instance) -> Optional[Fmri]:
+def _restarter(instance: Instance) -> Fmri | None:
     """Return the instance's restarter, which is svc.startd by default."""
     return parse(first_value(instance.current(), "general", "restarter") or MASTER)
 

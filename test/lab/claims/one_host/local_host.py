@@ -5,9 +5,10 @@ import os
 import socket
 import subprocess
 import threading
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Any, Iterator, Optional, Sequence
+from typing import Any
 
 from lab.claims.hosts import PATIENCE_S, Hosts
 from lab.claims.one_host.subjects import DIRECTORY, LINK, NETWORK, PREFIX, SERVER_DIGITS, STUB, create_pool
@@ -56,7 +57,7 @@ class LocalHost(Hosts):
         #: After an interrupt, this ends the cases that are still running in their threads.
         self.is_closed = threading.Event()
 
-    def execute(self, where: str, argv: list[str], text: Optional[str] = None) -> "subprocess.CompletedProcess[str]":
+    def execute(self, where: str, argv: list[str], text: str | None = None) -> "subprocess.CompletedProcess[str]":
         assert not self.is_closed.is_set(), "the run has ended"
         return _execute(argv, COMMAND_TIMEOUT_S * self.slowness, text)
 
@@ -103,7 +104,7 @@ class LocalHost(Hosts):
             self.must(PREFIX, f"zpool export {name}")
 
 
-def _execute(argv: list[str], timeout_s: float, text: Optional[str] = None) -> "subprocess.CompletedProcess[str]":
+def _execute(argv: list[str], timeout_s: float, text: str | None = None) -> "subprocess.CompletedProcess[str]":
     environment = {"PATH": "/usr/sbin:/usr/bin:/sbin", "LC_ALL": "C"}
     return subprocess.run(
         argv, input=text or "", capture_output=True, text=True, errors="replace", env=environment, timeout=timeout_s

@@ -1,6 +1,6 @@
 """Computes the recovery that a monitor's parameters ask for, from the XML and without any code of the importer."""
 
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 #: The interval, timeout and retries where clp.conf is silent. NEC's lists give none, so these are assumptions.
 DEFAULTS = {
@@ -18,7 +18,7 @@ START_ORDER = ["fip", "volmgr", "md", "disk", "exec"]
 
 
 class Expectation(NamedTuple):
-    delay_s: Optional[int]  # from the start of the first failing check; None if no action follows
+    delay_s: int | None  # from the start of the first failing check; None if no action follows
     actions: list  # a restart is the set of the resources that it covers
     interval_s: int = 0
     cycle_s: int = 0  # long enough for any action to show

@@ -7,7 +7,7 @@ import asyncio
 import itertools
 import os
 import re
-from functools import lru_cache, partial
+from functools import cache, partial
 from pathlib import Path
 from xml.etree import ElementTree
 
@@ -76,7 +76,7 @@ CASES = [
 ]
 
 
-@lru_cache(maxsize=None)
+@cache
 def import_file(file):
     has_disk = parse(FILES[file]).findall("heartbeat/diskhb")
     return run(FILES[file], quorum_disk="" if has_disk else "/dev/rdsk/c0t9d0s6")

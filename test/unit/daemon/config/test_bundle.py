@@ -6,7 +6,8 @@ import asyncio
 import hmac
 import os
 import socket
-from typing import Any, Awaitable, Callable
+from collections.abc import Awaitable, Callable
+from typing import Any
 
 import pytest
 

@@ -1,7 +1,8 @@
 """After a manual edit of cluster.yaml, running groups keep the configuration that they were started with."""
 
 import os
-from typing import Any, Callable
+from collections.abc import Callable
+from typing import Any
 
 import pytest
 

@@ -1,9 +1,9 @@
 """The warnings and errors that nodes report before a change is applied."""
 
 import asyncio
+from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path
-from typing import Mapping
 from unittest.mock import AsyncMock
 
 import pytest

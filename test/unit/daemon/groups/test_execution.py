@@ -1,9 +1,10 @@
 """Group orders carried out through a fake SMF, in virtual time."""
 
 import asyncio
+from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
-from typing import Any, Callable, NamedTuple
+from typing import Any, NamedTuple
 
 import pytest
 
@@ -83,7 +84,7 @@ class FakeSmf(GroupHost, FakeManager):
 class Stage:
     def __init__(self, cluster: Cluster) -> None:
         self.smf = FakeSmf()
-        self.events: "asyncio.Queue[Any]" = asyncio.Queue()
+        self.events: asyncio.Queue[Any] = asyncio.Queue()
         self.swept: list[tuple[str, str]] = []
         self.pool = runtime.current().create_pool(2, "manager")
         self.execution = GroupRunner(

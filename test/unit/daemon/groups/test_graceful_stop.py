@@ -1,8 +1,9 @@
 """Restarts and graceful stops as orders to SMF, and the checks before and during a stop."""
 
 import asyncio
+from collections.abc import Callable
 from dataclasses import replace
-from typing import Any, Callable
+from typing import Any
 
 import pytest
 

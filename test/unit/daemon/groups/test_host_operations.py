@@ -5,10 +5,11 @@ import os
 import signal
 import subprocess
 import threading
+from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from pathlib import Path
-from typing import Any, Iterator, Optional, Sequence
+from typing import Any
 
 import pytest
 
@@ -66,7 +67,7 @@ def servers() -> Iterator[Sequence[int]]:
 
 @pytest.mark.parametrize("stop", [None, "/bin/true", "/nowhere/stop"])
 def test_processes_that_smf_gave_up_on_are_killed_whatever_the_stop_command_does(
-    servers: Sequence[int], stop: Optional[str], monkeypatch: pytest.MonkeyPatch
+    servers: Sequence[int], stop: str | None, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """After `svcadm mark -I maintenance` or a failed start, SMF watches no contract of the instance."""
 

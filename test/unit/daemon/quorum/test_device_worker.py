@@ -4,8 +4,9 @@ import asyncio
 import subprocess
 import sys
 import threading
+from collections.abc import Callable
 from pathlib import Path
-from typing import Any, Callable, Optional
+from typing import Any
 
 from sundog.core.messages.effects import WriteDisk
 from sundog.core.messages.events import DiskReplied
@@ -27,7 +28,7 @@ class ScriptedDevice(QuorumDeviceClient):
         self.outcomes, self.go, self.seen = list(outcomes), threading.Semaphore(0), []  # type: ignore[var-annotated]
         self.closed = threading.Event()
 
-    def exchange(self, block: Optional[Block]) -> tuple[Block, ...]:
+    def exchange(self, block: Block | None) -> tuple[Block, ...]:
         self.seen.append(block)
         outcome = self.outcomes.pop(0)
         if outcome == "hang":
@@ -44,7 +45,7 @@ class ScriptedDevice(QuorumDeviceClient):
 
 class WorkerFixture:
     def __init__(self, passive: QuorumDeviceClient, within_s: float = 30.0, kind: str = "witness") -> None:
-        self.answers: "asyncio.Queue[DiskReplied]" = asyncio.Queue()
+        self.answers: asyncio.Queue[DiskReplied] = asyncio.Queue()
         self.told: list[tuple[str, str, str]] = []
         self.worker = QuorumDeviceWorker(
             asyncio.get_running_loop(),
@@ -58,7 +59,7 @@ class WorkerFixture:
             lambda *told: self.told.append(told),
         )
 
-    async def exchange(self, request: int, block: Optional[Block] = None) -> DiskReplied:
+    async def exchange(self, request: int, block: Block | None = None) -> DiskReplied:
         self.worker.write(WriteDisk("w1", request, block))
         return await self.answer()
 
@@ -154,7 +155,7 @@ def test_foreign_disk_is_logged_as_refused_and_broken_disk_as_failed(tmp_path: P
 
 def test_unexpected_exception_reaches_event_loop() -> None:
     async def story() -> None:
-        found: "asyncio.Queue[Any]" = asyncio.Queue()
+        found: asyncio.Queue[Any] = asyncio.Queue()
         asyncio.get_running_loop().set_exception_handler(lambda _, context: found.put_nowait(context["exception"]))
         bench = WorkerFixture(ScriptedDevice(ZeroDivisionError()))
         bench.worker.write(WriteDisk("w1", 1, None))

@@ -56,7 +56,7 @@ def test_hung_write_never_overwrites_acknowledged_write(tmp_path: Path, name: st
             super()._pwrite(raw, at)
 
     async def story() -> None:
-        answers: "asyncio.Queue[DiskReplied]" = asyncio.Queue()
+        answers: asyncio.Queue[DiskReplied] = asyncio.Queue()
         loop = asyncio.get_running_loop()
 
         def make(holder: Any) -> QuorumDeviceWorker:
@@ -114,7 +114,7 @@ def test_partition_with_two_names_has_one_vote_and_keeps_acknowledged_writes(tmp
             super()._pwrite(raw, at)
 
     async def story() -> None:
-        answers: "asyncio.Queue[DiskReplied]" = asyncio.Queue()
+        answers: asyncio.Queue[DiskReplied] = asyncio.Queue()
         told: list[str] = []
         loop = asyncio.get_running_loop()
         registry = FakeRegistry()

@@ -4,7 +4,8 @@ import asyncio
 import os
 import socket
 import struct
-from typing import Mapping, NamedTuple
+from collections.abc import Mapping
+from typing import NamedTuple
 
 import pytest
 
@@ -182,7 +183,7 @@ def test_an_echo_message_has_the_checksum_of_the_rfc() -> None:
 def test_round_that_reaches_enough_targets_is_reported_with_its_start_time(targets: "tuple[str, ...]") -> None:
     async def run() -> None:
         loop = asyncio.get_running_loop()
-        first: "asyncio.Future[PingTargetsReached]" = loop.create_future()
+        first: asyncio.Future[PingTargetsReached] = loop.create_future()
 
         def happen(event: PingTargetsReached) -> None:
             if not first.done():

@@ -4,8 +4,8 @@ import contextlib
 import io
 import os
 import threading
+from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import Callable, Optional, Sequence
 
 import pytest
 
@@ -71,7 +71,7 @@ class ComstarHost(Host):
         self.volumes[name][prop] = value
         return 0, ""
 
-    def _run(self, argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> CommandResult:
+    def _run(self, argv: Sequence[str], *, timeout_s: float, input: str | None = None) -> CommandResult:
         program = os.path.basename(argv[0])
         line = " ".join([program, *argv[1:]])
         self.asked.append(line)
@@ -122,7 +122,7 @@ class ComstarHost(Host):
         assert result.ok, result.err
         return result.out
 
-    def create(self, name: str, view: Optional[str] = None, lun: str = "") -> str:
+    def create(self, name: str, view: str | None = None, lun: str = "") -> str:
         """Create a volume of tank with its unit, and perhaps a view with these options. Return the GUID."""
         self.volumes[f"tank/{name}"] = {volumes.SIZE: "8192", **({LUN: lun} if lun else {})}
         guid = self.guids[name] = self.sh(f"stmfadm create-lu /dev/zvol/rdsk/tank/{name}").split()[-1]

@@ -1,6 +1,6 @@
 """A harness that drives svc.startd's state machine without processes or a clock."""
 
-from typing import Mapping
+from collections.abc import Mapping
 
 from sunlab import platform
 from sunlab.smf.restarter.instance_spec import Dependency, InstanceSpec

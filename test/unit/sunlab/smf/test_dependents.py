@@ -1,7 +1,5 @@
 """svc.startd's rules for stopping dependents and for administrative requests (smf(7), svcadm(8))."""
 
-from typing import Optional
-
 import pytest
 
 from sunlab.smf.restarter.instance_spec import InstanceSpec
@@ -223,7 +221,7 @@ def test_starting_an_excluded_service_stops_the_dependent() -> None:
     assert (world.state("a"), world.state("b")) == ("online", "offline")
 
 
-def find_pending_method(world: StartdHarness, name: str) -> Optional[Run]:
+def find_pending_method(world: StartdHarness, name: str) -> Run | None:
     return next((o for o in world.pending if o.fmri == fmri(name)), None)
 
 

@@ -1,7 +1,5 @@
 """svc.startd's rules for the results of methods (smf_method(7), svc.startd(8))."""
 
-from typing import Optional
-
 import pytest
 
 from sunlab import platform
@@ -159,7 +157,7 @@ def test_invalid_token_leads_to_maintenance() -> None:
         (":kill -0", None),
     ],
 )
-def test_kill_accepts_the_signals_of_str2sig(command: str, number: Optional[int]) -> None:
+def test_kill_accepts_the_signals_of_str2sig(command: str, number: int | None) -> None:
     assert parse_kill_signal(command) == number
 
 

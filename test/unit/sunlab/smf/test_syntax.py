@@ -1,7 +1,5 @@
 """The syntax of FMRIs, patterns, method tokens and property values in the lab's SMF."""
 
-from typing import Optional
-
 import pytest
 
 from sunlab.smf.configd.fmri import Fmri, log_name, matches_instance, parse
@@ -51,7 +49,7 @@ def test_pattern_does_not_match_the_instance(pattern: str) -> None:
         ("lrc:/etc/rc2", None),
     ],
 )
-def test_full_fmri_is_parsed(text: str, found: Optional[Fmri]) -> None:
+def test_full_fmri_is_parsed(text: str, found: Fmri | None) -> None:
     assert parse(text) == found
 
 
@@ -59,7 +57,7 @@ def test_a_log_is_named_with_dashes() -> None:
     assert log_name("system/sundog/group", "web") == "system-sundog-group:web.log"
 
 
-def lookup_property(fmri: Optional[str], group: str, name: str) -> Optional[list[str]]:
+def lookup_property(fmri: str | None, group: str, name: str) -> list[str] | None:
     return {
         (None, "sundog", "address"): ["10.0.0.1/24"],
         (None, "sundog", "many"): ["a b", "c;d"],

@@ -4,7 +4,8 @@ One side is read from clp.conf, and the other from the finished configuration. A
 or replaced therefore shows as a difference, whether or not the conversion mentions it.
 """
 
-from typing import Any, Mapping, NamedTuple, Optional
+from collections.abc import Mapping
+from typing import Any, NamedTuple
 
 from sundog.clusterpro.importer.behaviour import MonitorBehaviour, MonitorComparison, RecoveryStage
 from sundog.clusterpro.importer.draft import SAFETY, TODO, Draft, display_name
@@ -30,8 +31,8 @@ class ImportedCheck(NamedTuple):
     """One copy of a monitor. `job.path` is a monitor or a resource, and a combination has no `polling`."""
 
     job: MonitorJob
-    group: Optional[ImportedGroup]
-    polling: Optional[Polling]
+    group: ImportedGroup | None
+    polling: Polling | None
 
     @property
     def is_health_check(self) -> bool:

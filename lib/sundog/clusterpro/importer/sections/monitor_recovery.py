@@ -1,7 +1,5 @@
 """Converts the response to a failed monitor: the restarts, the failovers, the final action and the recovery script."""
 
-from typing import Optional
-
 from sundog.clusterpro.importer.draft import PLACEHOLDER
 from sundog.clusterpro.importer.elements import Element, KeyPath
 from sundog.clusterpro.importer.sections.groups import ImportedGroup
@@ -42,7 +40,7 @@ def takes_server_out(action: int) -> bool:
     return action >= STOP_SERVICE and action != STOP_RESOURCE
 
 
-def convert_recovery(job: MonitorJob, group: Optional[ImportedGroup], cycle_s: int) -> None:
+def convert_recovery(job: MonitorJob, group: ImportedGroup | None, cycle_s: int) -> None:
     """Set the key `recovery` of a monitor or resource. `cycle_s` is the longest time from a restart to the next."""
     draft, path = job.draft, job.key("recovery")
     restart = job.element.child("emergency/threshold/restart")
@@ -85,7 +83,7 @@ def prevent_inheritance(job: MonitorJob, group: ImportedGroup) -> None:
                 recovery.setdefault("script_before", [])
 
 
-def _convert_final_action(job: MonitorJob, group: Optional[ImportedGroup], can_move: bool) -> None:
+def _convert_final_action(job: MonitorJob, group: ImportedGroup | None, can_move: bool) -> None:
     element = job.element.child("emergency/action")
     action = read_final_action(job)
     path = (*job.key("recovery"), "final")
@@ -123,7 +121,7 @@ def _allow_one_move(job: MonitorJob, recovery: KeyPath, can_move: bool) -> None:
         job.draft.set((*recovery, "moves"), max(job.draft.get((*recovery, "moves")), 1))
 
 
-def _convert_script(job: MonitorJob, group: Optional[ImportedGroup]) -> None:
+def _convert_script(job: MonitorJob, group: ImportedGroup | None) -> None:
     draft, path = job.draft, job.key("recovery")
     section = job.element.child("emergency/preaction")
     steps = [step for tag, step in _SCRIPT_SWITCHES.items() if draft.read_switch(section.child(tag), False)]

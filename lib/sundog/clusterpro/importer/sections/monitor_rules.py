@@ -3,7 +3,8 @@
 A monitor's table describes one lasting error. These rules concern an error that returns, and what counts as an error.
 """
 
-from typing import Any, Mapping
+from collections.abc import Mapping
+from typing import Any
 
 from sundog.clusterpro.importer.sections.monitor_interactions import ACCEPT, DescribedCheck
 from sundog.clusterpro.importer.sections.monitor_types import MONITOR_TYPES, MonitorJob

@@ -2,7 +2,8 @@
 
 import posixpath
 import re
-from typing import Callable, Mapping, NamedTuple
+from collections.abc import Callable, Mapping
+from typing import NamedTuple
 from urllib.parse import quote
 
 from sundog.clusterpro.importer.draft import ASSUMED, PLACEHOLDER, Draft

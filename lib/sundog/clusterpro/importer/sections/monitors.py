@@ -6,7 +6,7 @@ monitors that only ask whether a resource is still active become that resource's
 """
 
 import copy
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog._interfaces.resource_type import load_type_or_defaults
 from sundog.clusterpro.importer.behaviour import MonitorBehaviour, RecoveryStage
@@ -220,7 +220,7 @@ class MonitorConverter:
         convert_overrides(self.draft, element, job.path)
         for path in paths[1:]:
             self.draft.set(path, copy.deepcopy(self.draft.get(job.path)), element)
-        groups: list[Optional[ImportedGroup]] = [*placement.groups] or [None]
+        groups: list[ImportedGroup | None] = [*placement.groups] or [None]
         for path, group in reversed(list(zip(paths, groups))):
             monitor_recovery.convert_recovery(job._replace(path=path), group, cycle_s)
         self.checks += [ImportedCheck(job._replace(path=path), group, polling) for path, group in zip(paths, groups)]

@@ -1,7 +1,7 @@
 """Finds the network of each address. clp.conf has addresses without prefix lengths, and Sundog needs the networks."""
 
 import ipaddress
-from typing import Optional, Sequence, Union
+from collections.abc import Sequence
 
 from sundog.clusterpro.importer.draft import ASSUMED, PLACEHOLDER, TODO, Draft, display_name
 from sundog.clusterpro.importer.elements import Element, KeyPath
@@ -10,12 +10,12 @@ from sundog.clusterpro.importer.options import Question
 from sundog.config.fields import Address, BadValue, Network, quoted
 from sundog.messages import msg
 
-IpAddress = Union[ipaddress.IPv4Address, ipaddress.IPv6Address]
-IpNetwork = Union[ipaddress.IPv4Network, ipaddress.IPv6Network]
+IpAddress = ipaddress.IPv4Address | ipaddress.IPv6Address
+IpNetwork = ipaddress.IPv4Network | ipaddress.IPv6Network
 _USUAL_PREFIX = {4: 24, 6: 64}
 
 
-def parse_address(text: str) -> Optional[IpAddress]:
+def parse_address(text: str) -> IpAddress | None:
     try:
         return ipaddress.ip_address(text)
     except ValueError:
@@ -36,7 +36,7 @@ class NetworkPlan:
         self.assumed: set[IpNetwork] = set()
         self.known: list[IpNetwork] = [ipaddress.ip_network(text) for text in draft.options.networks]
         #: Each address that a server is known to have: the server's name, the address, and where clp.conf has it.
-        self.addresses: list[tuple[str, IpAddress, Optional[Element]]] = []
+        self.addresses: list[tuple[str, IpAddress, Element | None]] = []
         for name, server in servers.items():
             for device in server.all("device"):
                 address = parse_address(device.child("info").text)

@@ -5,7 +5,7 @@ number of nodes needs one more vote. A disk heartbeat's partition is the best so
 """
 
 import shlex
-from typing import Mapping
+from collections.abc import Mapping
 
 from sundog.clusterpro.importer.draft import PLACEHOLDER, SAFETY, STEP, TODO, Draft
 from sundog.clusterpro.importer.elements import Element

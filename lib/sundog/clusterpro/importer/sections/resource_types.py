@@ -1,7 +1,8 @@
 """Converts the parameters of each resource type."""
 
 import ipaddress
-from typing import Callable, Mapping, NamedTuple
+from collections.abc import Callable, Mapping
+from typing import NamedTuple
 
 from sundog.clusterpro.importer.draft import PLACEHOLDER, STEP, TODO, Draft
 from sundog.clusterpro.importer.elements import Element, KeyPath

@@ -4,9 +4,10 @@ The group may be an existing one, or one that the wizard has just written for it
 has is changed in a way that would restart it.
 """
 
+from collections.abc import Iterable, Mapping, Sequence
 from copy import deepcopy
 from itertools import count
-from typing import Any, Iterable, Mapping, Sequence
+from typing import Any
 
 from sundog.config.model import Group
 from sundog.config.sections._monitor_targets import MonitorTargets

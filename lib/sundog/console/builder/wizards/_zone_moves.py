@@ -2,7 +2,7 @@
 
 import re
 import shlex
-from typing import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from sundog.resource.parts._zone import zone_file
 from sundog.solaris.storage.dataset_trees import is_in_tree

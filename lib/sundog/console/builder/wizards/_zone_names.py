@@ -1,8 +1,8 @@
 """Derives the names of resources, monitors and files from a zone's name, which zonecfg(8) restricts far less."""
 
 import re
+from collections.abc import Iterable
 from itertools import count
-from typing import Iterable
 
 _MAX_NAME_LENGTH = 32
 #: This leaves room for a number, and for the ending of a monitor's name.

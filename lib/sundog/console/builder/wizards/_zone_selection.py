@@ -4,7 +4,7 @@ The field `zone` names the first zone, and `zone_more` the others, which must be
 `sundog group add` extends the group in `name`; the console asks for it in `zone_group`.
 """
 
-from typing import Mapping, Sequence
+from collections.abc import Mapping, Sequence
 
 from sundog.config.model import Group
 from sundog.console.builder.wizards.findings import Findings, split_list

@@ -1,8 +1,9 @@
 """The wizard "Add group": builds the group from the answers, with its dependencies and monitors."""
 
 import ipaddress
+from collections.abc import Mapping
 from itertools import permutations
-from typing import Any, Mapping, Optional
+from typing import Any
 
 from sundog.config import yaml_editor
 from sundog.config.install import FILE
@@ -33,7 +34,7 @@ _SERVICE_KEYS = {"solaris": "fmri", "linux": "unit"}
 
 def plan_group(
     base: drafts.Draft,
-    inventory: Optional[Mapping[str, Any]],
+    inventory: Mapping[str, Any] | None,
     given: Mapping[str, str],
     platform: str = SOLARIS.name,
     only_adopts: bool = False,
@@ -81,7 +82,7 @@ def plan_group(
     return result
 
 
-def _read_address_checks(inventory: Optional[Mapping[str, Any]], selection: ZoneSelection) -> AddressChecks:
+def _read_address_checks(inventory: Mapping[str, Any] | None, selection: ZoneSelection) -> AddressChecks:
     return {
         zone.name: {address: str(check) for address, check in found.get("address_checks", {}).items()}
         for zone in selection.zones

@@ -1,6 +1,7 @@
 """The findings of a wizard, each of which belongs to one of its fields."""
 
-from typing import Any, Mapping, Optional, Sequence
+from collections.abc import Mapping, Sequence
+from typing import Any
 
 from sundog.config.fields import BadValue, Field
 from sundog.config.install import FILE
@@ -36,7 +37,7 @@ class Findings:
     def withdraw(self, text: str) -> None:
         self.entries[:] = [entry for entry in self.entries if entry["text"] != text]
 
-    def has_error(self, field: Optional[str] = None) -> bool:
+    def has_error(self, field: str | None = None) -> bool:
         return any(entry["severity"] == ERROR and field in (None, entry["field"]) for entry in self.entries)
 
     def require(self, field: str, text: str, kind: type[Field] = Field) -> str:
@@ -74,7 +75,7 @@ class Findings:
         self.entries.append({"field": field, "severity": severity, "text": text, "remedy": remedy})
 
 
-def _find_field(path: Sequence[Step], paths: FieldPaths) -> Optional[str]:
+def _find_field(path: Sequence[Step], paths: FieldPaths) -> str | None:
     prefixes = (tuple(path[:length]) for length in range(len(path), 0, -1))
     return next((paths[prefix] for prefix in prefixes if prefix in paths), None)
 

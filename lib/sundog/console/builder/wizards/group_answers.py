@@ -2,8 +2,8 @@
 
 import ipaddress
 import re
+from collections.abc import Mapping
 from pathlib import PurePosixPath
-from typing import Mapping, Optional
 
 from sundog.config.fields import Address, Cidr, Name, ZoneName
 from sundog.console.builder.wizards import zone_checks, zone_storage
@@ -44,7 +44,7 @@ class GroupAnswers:
 
     def __init__(self, answers: Mapping[str, str], offers: Offers, only_adopts: bool = False) -> None:
         self._only_adopts = only_adopts
-        self._zone_offer: Optional[ZoneOffer] = None
+        self._zone_offer: ZoneOffer | None = None
         self._answers = answers
         self.offers = offers
         self.values: dict[str, str] = {}
@@ -57,7 +57,7 @@ class GroupAnswers:
         self.further_pools: list[str] = []
         self.nodes: list[str] = []
         self.cidr = ""  # the floating address
-        self.network: Optional[NetworkOffer] = None
+        self.network: NetworkOffer | None = None
         self.host = ""  # the address at which clients reach the service
         self.kind = self._choose("kind", tuple(kind for kind in KINDS if offers.has_type(_TYPE_BY_KIND[kind])), "")
         if not self.kind:
@@ -93,7 +93,7 @@ class GroupAnswers:
     def _require(self, field: str, default: str = "") -> str:
         return self.findings.require(field, self._take(field, default))
 
-    def _choose(self, field: str, choices: tuple[str, ...], default: Optional[str] = None) -> str:
+    def _choose(self, field: str, choices: tuple[str, ...], default: str | None = None) -> str:
         """Take one of `choices`, by default the first. A choice that earlier answers have ruled out is dropped."""
         self.choices[field] = list(choices)
         answer = self._answers.get(field, "")

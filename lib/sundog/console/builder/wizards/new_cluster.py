@@ -5,7 +5,8 @@ of the import therefore stay.
 """
 
 import ipaddress
-from typing import Any, Mapping, Optional
+from collections.abc import Mapping
+from typing import Any
 
 from sundog.config import yaml_editor
 from sundog.config.fence_offers import GUEST_KEYS, USUAL_SETTINGS
@@ -39,7 +40,7 @@ _PLACEHOLDER = "<TODO>"
 KeyPath = tuple[Step, ...]
 
 
-def plan_cluster(imported: Optional[drafts.Draft], given: Mapping[str, str]) -> dict[str, Any]:
+def plan_cluster(imported: drafts.Draft | None, given: Mapping[str, str]) -> dict[str, Any]:
     """Build the configuration. An import may have errors that only the editor can correct; it has `files` anyway."""
     base = imported or {FILE: _NEW_FILE}
     try:
@@ -64,7 +65,7 @@ def plan_cluster(imported: Optional[drafts.Draft], given: Mapping[str, str]) -> 
     }
 
 
-def _predict_survival(values: Mapping[str, Any]) -> Optional[dict[str, Any]]:
+def _predict_survival(values: Mapping[str, Any]) -> dict[str, Any] | None:
     """Judge the cluster without its groups, which in an import may still lack their scripts."""
     text = yaml_editor.block_text({key: values[key] for key in _CLUSTER_SECTIONS if key in values})
     try:
@@ -245,7 +246,7 @@ class _ClusterBuilder:
         count = len(split_list(self.values["nodes"]))
         choices = ("disk", "witness", *(["ping"] if count == 2 else []), "none")
         choice = self._choose("tie_breaker", "quorum", choices, "none" if count % 2 else "disk")
-        quorum: Optional[dict[str, Any]] = None
+        quorum: dict[str, Any] | None = None
         if choice == "disk":
             self._require("quorum_device")
             holder = self._record(("quorum", "holders", "disk1"), {"device": "quorum_device"}, type="disk")

@@ -1,7 +1,8 @@
 """Combines the nodes' inventories and the configuration into the choices of the wizard "Add group"."""
 
 import ipaddress
-from typing import Any, Mapping, NamedTuple, Optional, Sequence
+from collections.abc import Mapping, Sequence
+from typing import Any, NamedTuple
 
 from sundog._interfaces.resource_type import load_type_or_defaults
 from sundog.config.fields import ROOT_POOL
@@ -102,14 +103,14 @@ class Offers(NamedTuple):
         mountpoints = {name: place for pool in self.pools.values() for name, place in pool.file_systems.items()}
         return zone_storage.find_dataset(path, mountpoints)
 
-    def find_network(self, address: str) -> Optional[NetworkOffer]:
+    def find_network(self, address: str) -> NetworkOffer | None:
         """Return the network that contains the address. One that the configuration has comes first."""
         wanted = ipaddress.ip_address(address)
         return next((offer for cidr, offer in self.networks.items() if wanted in ipaddress.ip_network(cidr)), None)
 
 
 def build_offers(
-    cluster: Cluster, values: Mapping[str, Any], reply: Optional[Mapping[str, Any]], platform: str = SOLARIS.name
+    cluster: Cluster, values: Mapping[str, Any], reply: Mapping[str, Any] | None, platform: str = SOLARIS.name
 ) -> Offers:
     """`values` is cluster.yaml as plain data. `reply` is that of `inventory`, or None without a cluster."""
     reply = reply or {"ok": True}

@@ -3,7 +3,8 @@
 No question has a default. Without an answer, the plan stays valid and safe, and a finding names the line to add.
 """
 
-from typing import Any, Mapping, Optional
+from collections.abc import Mapping
+from typing import Any
 
 from sundog.config import yaml_editor
 from sundog.config.install import FILE
@@ -17,7 +18,7 @@ from sundog.resource import parameters
 _WAITING_VALUES = {"vm-unfenced": "wait", "lost-half-unset": "wait", "max-loss-unset": "0s"}
 
 
-def read_host_facts(inventory: Optional[Mapping[str, Any]]) -> HostFacts:
+def read_host_facts(inventory: Mapping[str, Any] | None) -> HostFacts:
     """An inventory without `traits` is from a cluster that would refuse the answers, until all nodes are upgraded."""
     if not inventory or "traits" not in inventory:
         return HostFacts()

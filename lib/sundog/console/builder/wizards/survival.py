@@ -1,6 +1,7 @@
 """Decides which failures a configuration survives, as a list of codes for the wizard "New cluster"."""
 
-from typing import Any, Mapping
+from collections.abc import Mapping
+from typing import Any
 
 from sundog.config.fault_tolerance import FaultTolerance, describe_fault_tolerance
 from sundog.config.model import Cluster

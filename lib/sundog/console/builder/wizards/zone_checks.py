@@ -1,7 +1,7 @@
 """Checks that a zone which a node has can move with a group, and finds the pools that must move with it."""
 
 import shlex
-from typing import Sequence
+from collections.abc import Sequence
 
 from sundog.console.builder.wizards import _zone_moves, zone_storage
 from sundog.console.builder.wizards.findings import Findings

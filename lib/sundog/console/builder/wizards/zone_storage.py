@@ -1,8 +1,9 @@
 """Finds the storage that a zone uses on its node."""
 
 import re
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import PurePosixPath
-from typing import Iterator, Mapping, NamedTuple, Sequence
+from typing import NamedTuple
 
 from sundog.config.fields import ROOT_POOL
 from sundog.control.replies.inventory import HostPool, HostZone

@@ -1,8 +1,9 @@
 """Stops resources without the service manager, because it runs no stop method after a failed start."""
 
 import asyncio
+from collections.abc import Callable
 from functools import partial
-from typing import Callable, NamedTuple
+from typing import NamedTuple
 
 from sundog import polling
 from sundog.config.model import Group

@@ -2,8 +2,9 @@
 
 import asyncio
 import contextlib
+from collections.abc import Callable
 from functools import partial
-from typing import Any, Callable
+from typing import Any
 
 from sundog import polling
 from sundog._interfaces.resource_type import load_type_or_defaults

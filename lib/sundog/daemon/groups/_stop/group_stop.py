@@ -5,7 +5,8 @@ task of its own.
 """
 
 import asyncio
-from typing import Any, Callable, Coroutine, Generic, Protocol, TypeVar
+from collections.abc import Callable, Coroutine
+from typing import Any, Protocol, TypeVar
 
 from sundog.config.model import Group
 from sundog.core.messages.effects import Deactivate
@@ -68,12 +69,12 @@ class StopServices(Protocol[_Track]):
     def stop_first_layer(self, track: _Track, units: tuple[Unit, ...], is_permanent: bool) -> None: ...
 
 
-class GroupStop(Generic[_Track]):
+class GroupStop[Track: StoppingGroup]:
     """One order to stop a group."""
 
     _task: "asyncio.Task[None]"
 
-    def __init__(self, runner: StopServices[_Track], track: _Track, order: Deactivate) -> None:
+    def __init__(self, runner: StopServices[Track], track: Track, order: Deactivate) -> None:
         self._runner = runner
         self._track = track
         self._order = order

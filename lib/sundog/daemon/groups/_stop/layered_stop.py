@@ -13,7 +13,8 @@ A stop cannot finish before a start, or the stop of an earlier restart, has ende
 serving until then.
 """
 
-from typing import Collection, NamedTuple, Optional, Union
+from collections.abc import Collection
+from typing import NamedTuple
 
 from sundog._interfaces.resource_type import load_type_or_defaults
 from sundog.daemon.groups._stop.stop_ladder import StopLadder
@@ -51,7 +52,7 @@ class LayeredStop:
         units: GroupUnits,
         outcomes: MethodOutcomes,
         scope: tuple[Unit, ...],
-        ladder: Optional[StopLadder] = None,
+        ladder: StopLadder | None = None,
         subjects: Collection[str] = (),
     ) -> None:
         self._units = units
@@ -71,8 +72,8 @@ class LayeredStop:
         ]
         self.ordered: set[Unit] = set()  # their stop has been requested
         self._cleared: set[Unit] = set()  # stopped a second time, to clear an older failure
-        self._failed_since: Optional[float] = None
-        self._requests_failed_since: Optional[float] = None
+        self._failed_since: float | None = None
+        self._requests_failed_since: float | None = None
         self._order_again = False
         self._repeated_orders = 0
         stopping = (unit for unit in scope if unit in units.names and units.states.get(unit) == _STOPPING)
@@ -99,7 +100,7 @@ class LayeredStop:
         self._order_again = True
         return now >= self._requests_failed_since + RETRY_PERIOD_S
 
-    def advance(self, now: float) -> Union[StopResult, Disable, Leftovers, DirectStop, None]:
+    def advance(self, now: float) -> StopResult | Disable | Leftovers | DirectStop | None:
         """Return the next step or the result of the stop, or None if there is nothing to do but wait."""
         units = self._units
         errors = self._outcomes.stop_errors
@@ -187,9 +188,7 @@ class LayeredStop:
         self._failed_since = None
         return Disable(tuple(units), "")
 
-    def _handle_failed(
-        self, now: float, stoppable: list[Unit]
-    ) -> Union[StopResult, Disable, Leftovers, DirectStop, None]:
+    def _handle_failed(self, now: float, stoppable: list[Unit]) -> StopResult | Disable | Leftovers | DirectStop | None:
         """Handle the units that stay failed after their stop, although no stop method reported a failure."""
         units = self._units
         failed = [unit for unit in units.failed_units() if unit in stoppable]
@@ -214,7 +213,7 @@ class LayeredStop:
             self._ladder.record_failure(unit, StopResult(False, units.describe_failure(unit, {})))
         return self.advance(now)
 
-    def _repeat_order(self, now: float, stoppable: list[Unit]) -> Union[StopResult, Disable, None]:
+    def _repeat_order(self, now: float, stoppable: list[Unit]) -> StopResult | Disable | None:
         units = self._units
         if units.unchanged_since is None:
             self._repeated_orders = 0

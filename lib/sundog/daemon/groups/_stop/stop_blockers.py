@@ -4,7 +4,8 @@ All calls block.
 """
 
 import contextlib
-from typing import Any, Callable, Mapping, Optional, Sequence, TypeVar
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any
 
 from sundog import platforms
 from sundog._interfaces.resource_type import load_type, load_type_or_defaults
@@ -19,8 +20,6 @@ from sundog.system import host_speed
 QUERY_TIMEOUT_S = 10.0  # timeout of a pool query: while one pool hangs, all queries wait
 _MAX_LISTED = 5  # processes listed by name; the rest are counted
 
-_Result = TypeVar("_Result")
-
 
 def find_blocking_processes(host: Host, group: Group, name: str) -> list[str]:
     """Return the processes that would block the stop of a resource, according to its type. Raises SundogError."""
@@ -28,7 +27,7 @@ def find_blocking_processes(host: Host, group: Group, name: str) -> list[str]:
     return list(_call_operation(load_type(resource.type).list_holders, host, resource) or ())
 
 
-def _call_operation(operation: Callable[[Host, Any], _Result], host: Host, resource: Resource) -> _Result:
+def _call_operation[Result](operation: Callable[[Host, Any], Result], host: Host, resource: Resource) -> Result:
     """Call an operation of the resource's type. Raises SundogError, also for a defect in the type."""
     try:
         return operation(host, resource.params)
@@ -71,7 +70,7 @@ def find_lost_storage(host: Host, group: Group) -> str:
     return ""
 
 
-def find_lingering_processes(host: Host, group: Group, manager: Optional[ServiceManager] = None) -> dict[str, str]:
+def find_lingering_processes(host: Host, group: Group, manager: ServiceManager | None = None) -> dict[str, str]:
     """Return, by resource, the processes that still run, excluding the stop methods themselves. Raises SundogError."""
     platform = platforms.current()
     manager = manager or platform.make_service_manager(host.run)

@@ -4,8 +4,9 @@ Each check runs in its own thread, because a hung device may block that thread f
 """
 
 import asyncio
+from collections.abc import Callable, Collection
 from functools import partial
-from typing import Any, Callable, Collection, NamedTuple, Optional
+from typing import Any, NamedTuple
 
 from sundog.config.model import Group
 from sundog.daemon.tasks import SharedCheck, in_thread, sleep_aligned
@@ -126,7 +127,7 @@ def _try_twice(query: Callable[..., Any], *arguments: object) -> Any:
         return query(*arguments)
 
 
-def describe_unchecked(group: str, timeout_s: float, error: Optional[BaseException] = None) -> str:
+def describe_unchecked(group: str, timeout_s: float, error: BaseException | None = None) -> str:
     what = error.what if isinstance(error, SundogError) else msg("no result within {seconds:g} s", seconds=timeout_s)
     return msg("group {group} could not be checked for blocking processes: {what}", group=group, what=what)
 

@@ -2,7 +2,8 @@
 
 import contextlib
 import copy
-from typing import Any, Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from typing import Any
 
 from sundog import platforms
 from sundog._interfaces.resource_type import load_type

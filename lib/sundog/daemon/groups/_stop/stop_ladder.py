@@ -20,7 +20,8 @@ would be. The resource is then stopped like any other whose start has failed. A 
 begin again, so it is killed only on request.
 """
 
-from typing import Collection, NamedTuple, Optional, Union
+from collections.abc import Collection
+from typing import NamedTuple
 
 from sundog._interfaces.resource_type import ResourceType, load_type, load_type_or_defaults, runs_processes
 from sundog.config.model import Resource
@@ -122,7 +123,7 @@ class StopLadder:
         self._forced_at: dict[Unit, list[float]] = {}
         self._start_killed_at: dict[Unit, float] = {}
         self._stopping_since: dict[Unit, float] = {}
-        self._began_at: Optional[float] = None
+        self._began_at: float | None = None
 
     def has_failed(self, unit: Unit) -> bool:
         return unit in self._failures
@@ -180,7 +181,7 @@ class StopLadder:
                 reason = msg("{name}: the host would be reset before its stop ends", name=resource.name)
                 self.record_failure(unit, StopResult(False, reason, final=True))
 
-    def choose_start_kill(self, now: float, disabled: Collection[Unit]) -> Optional[StartKill]:
+    def choose_start_kill(self, now: float, disabled: Collection[Unit]) -> StartKill | None:
         """Return the next start to kill. The service manager would repeat that of a unit which is not `disabled`."""
         units = self._units
         limit_s = host_speed.scale(LONGEST_AWAITED_START_S) * units.timeout_multiplier
@@ -196,7 +197,7 @@ class StopLadder:
             return self._units.facts.is_stop_requested or self._units.is_node_leaving
         return has_processes(resource) or resource.recovery_role == "container"
 
-    def choose_step(self, now: float, is_rest_down: bool) -> Union[ForcedStop, StopResult, None]:
+    def choose_step(self, now: float, is_rest_down: bool) -> ForcedStop | StopResult | None:
         """Return the next forced stop, or the failure of the whole stop, or None if the other units go on.
 
         `is_rest_down` means that every unit has stopped, has failed, or is needed by one that has failed.

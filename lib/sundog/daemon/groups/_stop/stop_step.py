@@ -1,6 +1,6 @@
 """The step of an operation that stops units: in layers, and where that fails directly or by force. Pure."""
 
-from typing import Collection, Optional, Union
+from collections.abc import Collection
 
 from sundog.daemon.groups._partial_group import PartialGroup
 from sundog.daemon.groups._stop.layered_stop import LayeredStop, Leftovers, StopResult
@@ -9,7 +9,7 @@ from sundog.daemon.groups.leftover_resources import START_UNREPORTED, infer_left
 from sundog.daemon.groups.state_machine_types import DirectStop, GroupAction
 from sundog.units import RUNNING, STOPPED, Unit, UnitStatus
 
-StopProgress = Union[StopResult, list[GroupAction]]
+StopProgress = StopResult | list[GroupAction]
 
 
 class StopStep:
@@ -26,7 +26,7 @@ class StopStep:
     ) -> None:
         self._units = units
         self._epoch = epoch
-        self.direct_stop: Optional[DirectStop] = None  # the direct stops in progress
+        self.direct_stop: DirectStop | None = None  # the direct stops in progress
         outcomes = units.outcomes
         units.begin_order(scope, outcomes.leftovers())
         self.ladder = StopLadder(units, epoch, scope, must_finish, leaving)

@@ -7,7 +7,7 @@ import os
 import socket
 import sys
 from abc import abstractmethod
-from typing import Any, Optional
+from typing import Any
 
 from sundog import version
 from sundog.json_lines import decode_line, encode_line
@@ -28,7 +28,7 @@ WORKER = (sys.executable, "-I", LAUNCH, "-m", "sundog.monitor.parts.sql.worker")
 class IsolatedDatabase(Database):
     #: The monitor type whose `Driver` the process runs.
     TYPE: str
-    _socket: Optional[socket.socket] = None
+    _socket: socket.socket | None = None
     #: The product name that the database reports, known after a login.
     product = ""
 
@@ -85,7 +85,7 @@ class IsolatedDatabase(Database):
                     call.note_addresses(reply["addresses"])
                     self._socket.settimeout(call.left_s(subject, True))
                     reply = decode_line(replies.readline(MAX_TOTAL_BYTES))
-        except (socket.timeout, CheckInconclusive):
+        except (TimeoutError, CheckInconclusive):
             self.close()
             raise (call.unanswered if "statement" in request else call.late)(subject, heard) from None
         except (OSError, ValueError):

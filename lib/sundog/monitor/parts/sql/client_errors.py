@@ -5,7 +5,6 @@ on only the message. A limit or quota of the monitor's own user proves nothing a
 """
 
 import re
-from typing import Optional
 
 from sundog.unavailability import UnavailableCode
 
@@ -41,7 +40,7 @@ _PATTERNS: dict[UnavailableCode, tuple[str, ...]] = {
 }
 
 
-def classify_client_error(error: str) -> Optional[UnavailableCode]:
+def classify_client_error(error: str) -> UnavailableCode | None:
     """Return why clients cannot work, or None if the error may concern only the check."""
     for code, patterns in _PATTERNS.items():
         if re.search("|".join(patterns), error, re.IGNORECASE):

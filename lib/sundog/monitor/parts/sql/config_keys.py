@@ -1,7 +1,7 @@
 """The configuration keys that database monitors share."""
 
 import re
-from typing import Annotated, Optional
+from typing import Annotated
 
 from sundog.config.fields import AbsPath, Duration, Field, Word
 from sundog.config.monitor_fields import Count, DatabaseLevel
@@ -26,15 +26,15 @@ class ConnectionPolicy(Word):
     allowed = ("keep", "close")
 
 
-def validate_socket(socket: Optional[str], zone: str) -> str:
+def validate_socket(socket: str | None, zone: str) -> str:
     if socket and zone:
         return msg("'socket' and 'zone' exclude each other: give the socket's path as the global zone sees it")
     return ""
 
 
-SocketKey = Annotated[Optional[AbsPath], "a Unix socket, in place of `host` and `port`", "TCP"]
+SocketKey = Annotated[AbsPath | None, "a Unix socket, in place of `host` and `port`", "TCP"]
 LevelKey = Annotated[DatabaseLevel, "`write`: update one row of the table `sundog_monitor`, which the monitor creates"]
-TableKey = Annotated[Optional[TableName], "a table to read one row from", "the catalogue"]
+TableKey = Annotated[TableName | None, "a table to read one row from", "the catalogue"]
 ConnectionKey = Annotated[ConnectionPolicy, "`keep`: one connection stays open in case the server has none free"]
 LagKey = Annotated[Duration, "warn when a replica is further behind"]
-ReplicasKey = Annotated[Optional[Count], "warn when fewer replicas are connected", "any number"]
+ReplicasKey = Annotated[Count | None, "warn when fewer replicas are connected", "any number"]

@@ -5,8 +5,9 @@ the reserved one, which is queried only while the server has no free connection.
 """
 
 from abc import ABC, abstractmethod
+from collections.abc import Iterator, Sequence
 from enum import Enum, auto
-from typing import Any, Iterator, NamedTuple, Optional, Sequence
+from typing import Any, NamedTuple
 
 from sundog.errors import SundogError
 from sundog.messages import msg, msg_in
@@ -70,7 +71,7 @@ class Replica(NamedTuple):
     """
 
     name: str
-    lag_s: Optional[float]
+    lag_s: float | None
 
 
 class Database(ABC):
@@ -145,7 +146,7 @@ def check_database(kind: type[Database], params: Any, call: CheckContext) -> str
             database.close()
 
 
-def _login(database: Database, call: CheckContext, password: str) -> Optional[DatabaseError]:
+def _login(database: Database, call: CheckContext, password: str) -> DatabaseError | None:
     """Log in. Return the refusal if the server has no free connection and the reserved one must be used."""
     try:
         database.login(call, password)

@@ -3,8 +3,9 @@ limits.
 """
 
 from abc import abstractmethod
+from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-from typing import Any, Iterator
+from typing import Any
 
 from sundog.errors import SundogError
 from sundog.monitor.parts.connection import CheckContext, ServerConnection

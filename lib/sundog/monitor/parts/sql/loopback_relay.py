@@ -7,14 +7,14 @@ import os
 import select
 import socket
 import threading
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
-from typing import Callable, Iterator, Optional
 
 from sundog.errors import SundogError
 from sundog.monitor.parts.connection import CheckContext, ServerConnection
 
 #: Raises SundogError if the first bytes belong to another protocol.
-Check = Optional[Callable[[bytes], None]]
+Check = Callable[[bytes], None] | None
 
 
 @contextmanager

@@ -1,6 +1,6 @@
 """A pg8000 connection over a `ServerConnection`. It preserves the server errors that pg8000 would lose or misreport."""
 
-from typing import Any, Optional
+from typing import Any
 
 from pg8000.native import Connection
 from scramp import ScramException
@@ -26,7 +26,7 @@ def start_tls(transport: ServerConnection, certificate: str) -> None:
     transport.encrypt(certificate)
 
 
-def log_in(transport: ServerConnection, user: str, password: str, database: Optional[str]) -> Any:
+def log_in(transport: ServerConnection, user: str, password: str, database: str | None) -> Any:
     # The server converts from the database's encoding, some of which Python lacks.
     return _Connection(
         user,

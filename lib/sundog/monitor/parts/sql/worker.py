@@ -14,8 +14,9 @@ import resource
 import socket
 import threading
 import time
+from collections.abc import Callable
 from contextlib import ExitStack, suppress
-from typing import Any, Callable, Optional
+from typing import Any
 
 from sundog._interfaces.monitor_type import load_monitor_type
 from sundog.json_lines import decode_line
@@ -41,7 +42,7 @@ class DriverWorker:
         self._send = send
         self._driver: Any = None
         self._connection: Any = None
-        self._relay: Optional[tuple[str, int]] = None
+        self._relay: tuple[str, int] | None = None
 
     def reply(self, request: dict[str, Any]) -> dict[str, Any]:
         try:
@@ -108,7 +109,7 @@ class DriverWorker:
                 self._connection.close()
 
 
-def _listen(channel: socket.socket, requests: "queue.SimpleQueue[Optional[bytes]]") -> None:
+def _listen(channel: socket.socket, requests: "queue.SimpleQueue[bytes | None]") -> None:
     """Queue incoming requests. This runs in its own thread, so it can end the process even while the driver hangs."""
     with suppress(OSError):
         for request in channel.makefile("rb"):
@@ -129,7 +130,7 @@ def main() -> None:
         channel.sendall(json.dumps(attach(message), default=str).encode() + b"\n")
 
     worker = DriverWorker(send)
-    requests: "queue.SimpleQueue[Optional[bytes]]" = queue.SimpleQueue()
+    requests: queue.SimpleQueue[bytes | None] = queue.SimpleQueue()
     threading.Thread(target=_listen, args=(channel, requests), daemon=True).start()
     for request in iter(requests.get, None):
         send(worker.reply(decode_line(request)))

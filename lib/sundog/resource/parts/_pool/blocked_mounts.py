@@ -8,7 +8,7 @@ before. If the owner had no time to set the mark, the older file system is mount
 The parameter `top` is a pool, or the top of a dataset tree.
 """
 
-from typing import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 
 from sundog.kinds import Problem
 from sundog.messages import msg

@@ -8,7 +8,7 @@ then missing is given up, and detached as after any accepted loss (pool_stale_ch
 
 import contextlib
 import os
-from typing import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 
 from sundog.atomic_files import rename, sync_directory, write_atomically
 from sundog.directories import make_directory

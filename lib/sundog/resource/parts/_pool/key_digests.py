@@ -1,6 +1,6 @@
 """Compares the key files of a standby with the owner's, and notices when the owner's have changed."""
 
-from typing import Mapping, Sequence
+from collections.abc import Mapping, Sequence
 
 from sundog.resource.parts._file_comparison import FileComparison
 

@@ -1,6 +1,6 @@
 """Finds the datasets of this host that would take a mount point of a pool or a replicated dataset tree."""
 
-from typing import Sequence
+from collections.abc import Sequence
 
 from sundog._cautions import interrupting_users
 from sundog.messages import msg

@@ -5,7 +5,8 @@ failure is recorded without waiting for any disk.
 """
 
 import time
-from typing import Callable, Collection, Mapping, NamedTuple, Optional
+from collections.abc import Callable, Collection, Mapping
+from typing import NamedTuple
 
 from sundog.core.group import stale_pool_devices
 from sundog.core.group.stale_pool_devices import DeviceLabel, DeviceState
@@ -54,7 +55,7 @@ class PoolSurveyor:
     def postpone(self) -> None:
         self._due_at = self._clock() + HEALTHY_INTERVAL_S
 
-    def survey(self, status: Optional[PoolStatus]) -> Optional[DeviceSurvey]:
+    def survey(self, status: PoolStatus | None) -> DeviceSurvey | None:
         """Update and return the current devices, or None if there is nothing to record. Raises CommandFailed."""
         now = self._clock()
         if status is None or not (status.is_redundant or self.current):

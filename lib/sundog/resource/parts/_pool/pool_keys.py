@@ -5,7 +5,7 @@ may also be the top of a replicated dataset tree.
 """
 
 import os
-from typing import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 
 from sundog.kinds import Problem
 from sundog.messages import msg

@@ -2,8 +2,9 @@
 
 import os
 import sys
+from collections.abc import Sequence
 from functools import lru_cache
-from typing import Any, Sequence
+from typing import Any
 
 from sundog import version
 from sundog.core.group.stale_pool_devices import DeviceLabel, Vdev, covers

@@ -3,7 +3,7 @@
 The log may hold acknowledged writes that are on no other device, so only an operator's consent gives it up.
 """
 
-from typing import Sequence
+from collections.abc import Sequence
 
 from sundog.errors import SundogError
 from sundog.kinds import own_group

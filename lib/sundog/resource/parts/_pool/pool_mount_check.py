@@ -15,7 +15,8 @@ key can be entered only while the pool stays imported, and an export would unloa
 import contextlib
 import json
 import os
-from typing import NamedTuple, Optional, Sequence
+from collections.abc import Sequence
+from typing import NamedTuple
 
 from sundog.atomic_files import write_atomically
 from sundog.kinds import State
@@ -124,7 +125,7 @@ def _add_nfs_health(run: Run, pool: str, shares: "Sequence[zfs.ConfiguredShare]"
 
 
 def _check_with_zfs(
-    run: Run, pool: str, recorded: Optional[ExpectedMounts], sharetab_ns: int
+    run: Run, pool: str, recorded: ExpectedMounts | None, sharetab_ns: int
 ) -> "tuple[list[zfs.ConfiguredShare], MountHealth]":
     """Query ZFS and update the record. Return the configured shares and the result."""
     file_systems = zfs.list_file_systems(run, pool)
@@ -242,7 +243,7 @@ def _is_met(run: Run, expected: ExpectedMounts) -> bool:
     return mounted.issuperset(expected.mounts) and not zfs.find_unshared(expected.shares)
 
 
-def _load_expected(pool: str) -> Optional[ExpectedMounts]:
+def _load_expected(pool: str) -> ExpectedMounts | None:
     try:
         with open(record_path(pool), encoding="utf-8") as file:
             stored = json.load(file)

@@ -3,7 +3,7 @@
 The parameter `pool` may also be the top of a replicated dataset tree.
 """
 
-from typing import Iterator, Sequence
+from collections.abc import Iterator, Sequence
 
 from sundog._cautions import interrupting_users
 from sundog.errors import ConfigProblem, SundogError

@@ -1,7 +1,7 @@
 """Finds the changes to a running pool, or replicated dataset tree, that would harm its next start."""
 
 import os
-from typing import Iterator, Sequence
+from collections.abc import Iterator, Sequence
 
 from sundog.kinds import Problem
 from sundog.messages import msg

@@ -4,7 +4,8 @@ Nothing restarts the NFS server for such a share. A stopped server is therefore 
 of the pool would also interrupt the applications that do not need NFS.
 """
 
-from typing import NamedTuple, Sequence
+from collections.abc import Sequence
+from typing import NamedTuple
 
 from sundog.messages import msg, msg_plural
 from sundog.resource.parts import nfs_server, shared_datasets

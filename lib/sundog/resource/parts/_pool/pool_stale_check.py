@@ -5,7 +5,8 @@ core/group/stale_pool_devices.py decides. Labels are only read, so nothing is wr
 
 import os
 import time
-from typing import Collection, Mapping, NamedTuple, Optional, Sequence
+from collections.abc import Collection, Mapping, Sequence
+from typing import NamedTuple
 
 from sundog.core.group import stale_pool_devices
 from sundog.core.group.stale_pool_devices import DeviceLabel, ImportVerdict
@@ -86,7 +87,7 @@ class StaleDeviceCheck:
         directory = pool_disk_cache.link_directory(self._guid)
         return pool_disk_cache.linked_devices(directory) if directory else []
 
-    def _read_status(self, run: Run) -> Optional[pool_status.PoolStatus]:
+    def _read_status(self, run: Run) -> pool_status.PoolStatus | None:
         return pool_status.read_pools(run, [self._pool], zpool.QUERY_TIMEOUT_S).get(self._pool)
 
     def is_complete_in(self, directory: str) -> bool:

@@ -3,7 +3,7 @@
 Releases up to 0.4.0 loaded such a key, so the dataset would first stay locked at a start after the upgrade.
 """
 
-from typing import Sequence
+from collections.abc import Sequence
 
 from sundog.kinds import Problem
 from sundog.messages import msg

@@ -7,7 +7,7 @@ shared/log.ksh). Their standard output has only pkg's progress.
 import os
 import re
 import time
-from typing import Optional, Sequence
+from collections.abc import Sequence
 
 from sundog.solaris.zone import zones
 from sundog.system import _untrusted, _untrusted_files
@@ -23,7 +23,7 @@ _CLOCK_TOLERANCE_S = 1.0  # a file's time may lag behind the clock
 def quote_log_on_failure(run: Run, zone: str) -> Run:
     """Wrap `run`, so that a failed attach has the reason from its own log in place of its standard output."""
 
-    def run_attach(argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> CommandResult:
+    def run_attach(argv: Sequence[str], *, timeout_s: float, input: str | None = None) -> CommandResult:
         began_at = time.time()
         result = run(argv, timeout_s=timeout_s)
         return result if result.ok else result._replace(out=read_reason(zone, began_at) or result.out)
@@ -31,7 +31,7 @@ def quote_log_on_failure(run: Run, zone: str) -> Run:
     return run_attach
 
 
-def read_reason(zone: str, since: float = 0.0) -> Optional[str]:
+def read_reason(zone: str, since: float = 0.0) -> str | None:
     """Return the reason in the zone's newest log, or None if no log was written since that time."""
     try:
         newest = max(zones.list_attach_logs(zone), key=os.path.getmtime, default="")

@@ -5,7 +5,8 @@ generates its own data for cloud-init (omniosorg/pkg5, bhyve/bootlib.py: file_or
 """
 
 import os
-from typing import Iterable, Iterator, Mapping, NamedTuple
+from collections.abc import Iterable, Iterator, Mapping
+from typing import NamedTuple
 
 from sundog.messages import msg
 from sundog.platforms.problems import CodedProblem

@@ -6,7 +6,8 @@ cluster's file has changed. An export beside the copy shows manual changes (zone
 
 import contextlib
 import os
-from typing import Iterator, Optional, Protocol
+from collections.abc import Iterator
+from typing import Protocol
 
 from sundog.config._zone_file_meaning import has_same_meaning
 from sundog.errors import ConfigProblem, SundogError
@@ -53,7 +54,7 @@ def config_path(params: ZoneParams) -> str:
     return os.path.join(CARRIED, params.config)
 
 
-def read_config(params: ZoneParams) -> Optional[str]:
+def read_config(params: ZoneParams) -> str | None:
     """Return the text of the zone's file, normalised for zonecfg, or None if the file is not on this host."""
     text = zone_file.read_text(config_path(params))
     return None if text is None else zone_file.normalize(text)
@@ -64,7 +65,7 @@ def config_versions(params: ZoneParams) -> list[str]:
     return [text for text in (read_config(params), zone_file.read_text(copy_path(params.zone))) if text]
 
 
-def mismatch_problem(params: ZoneParams, existing: Optional[zones.Zone]) -> Optional[Problem]:
+def mismatch_problem(params: ZoneParams, existing: zones.Zone | None) -> Problem | None:
     """Return a problem if this host's zone of that name is not the group's, unless it is about to be reconfigured."""
     text = read_config(params)
     if existing is None or text is None:
@@ -98,7 +99,7 @@ def _is_reverted(params: ZoneParams) -> bool:
     return is_reverted(params.zone, copy_path(params.zone))
 
 
-def configure_zone(host: Host, params: ZoneParams, existing: Optional[zones.Zone]) -> None:
+def configure_zone(host: Host, params: ZoneParams, existing: zones.Zone | None) -> None:
     """Configure the zone from the cluster's file, unless it was configured by hand on this host."""
     path = config_path(params)
     copy = copy_path(params.zone)
@@ -277,7 +278,7 @@ def list_kept_edits(zone: str) -> list[str]:
     return sorted(copy_path(name) for name in names if name.startswith(prefix) and name[len(prefix) :].isdigit())
 
 
-def read_baseline(zone: str) -> Optional[str]:
+def read_baseline(zone: str) -> str | None:
     return zone_file.read_text(copy_path(zone) + EXPORT_SUFFIX)
 
 

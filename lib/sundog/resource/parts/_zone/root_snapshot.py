@@ -5,7 +5,7 @@ Its name is unique, and is recorded in the zonepath, where the zone cannot write
 
 import contextlib
 import os
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog import atomic_files, polling
 from sundog.errors import SundogError
@@ -156,7 +156,7 @@ def _run_zfs(run: Run, *arguments: str) -> None:
         raise CommandFailed(result)
 
 
-def _read_mtime(path: str) -> Optional[float]:
+def _read_mtime(path: str) -> float | None:
     try:
         return os.lstat(path).st_mtime
     except OSError:

@@ -4,7 +4,7 @@ Such a zone blocks a switchover while it runs, and nothing boots it after a fail
 """
 
 import re
-from typing import Iterator, Sequence
+from collections.abc import Iterator, Sequence
 
 from sundog.config.model import Group
 from sundog.core.group.readiness import WARNING, Finding

@@ -6,7 +6,7 @@ contains it, and the kernel brings it up and announces it as the zone boots.
 """
 
 import time
-from typing import Mapping, Optional, Sequence
+from collections.abc import Mapping, Sequence
 
 from sundog import polling
 from sundog.errors import SundogError
@@ -83,7 +83,7 @@ def list_addresses(host: Host, zone: str) -> list[AddressObject]:
 def _zone_runner(host: Host, zone: str) -> Run:
     from sundog.solaris.zone.services import ZLOGIN  # imported late: a shared-IP zone does not need it
 
-    def run_in_zone(argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> CommandResult:
+    def run_in_zone(argv: Sequence[str], *, timeout_s: float, input: str | None = None) -> CommandResult:
         return host.run([ZLOGIN, zone, *argv], timeout_s=timeout_s)
 
     return run_in_zone

@@ -2,7 +2,6 @@
 
 import os
 import time
-from typing import Optional
 
 from sundog.errors import SundogError
 from sundog.kinds import Permit
@@ -28,7 +27,7 @@ class ZoneNotInstalled(SundogError):
     """The zonepath has nothing to attach: the pool is not imported, or the zone has never been installed."""
 
 
-def attach_zone(host: Host, name: str, permit: Permit, listed: Optional[zones.Zone] = None) -> None:
+def attach_zone(host: Host, name: str, permit: Permit, listed: zones.Zone | None = None) -> None:
     """Attach the zone, trying its brand's variants of attach in order.
 
     `listed` is the zone as the caller has just listed it, if its configuration has not been written since.
@@ -40,7 +39,7 @@ def attach_zone(host: Host, name: str, permit: Permit, listed: Optional[zones.Zo
     if rules.stale_path:
         remove_in_zone_root(zone.path, rules.stale_path)
     variants = [*rules.attach, *([rules.force_options] if rules.force_options and permit.force else [])]
-    first_error: Optional[ZoneFailed] = None
+    first_error: ZoneFailed | None = None
     deadline = time.monotonic() + ATTACH_DEADLINE_S
     run = attach_log.quote_log_on_failure(host.run, name)
     is_repeated = False
@@ -82,7 +81,7 @@ def attach_zone(host: Host, name: str, permit: Permit, listed: Optional[zones.Zo
             root_datasets.record_mounted_root(prefetched.run, zone.path)
 
 
-def not_installed_error(name: str, zonepath: str, output: Optional[str]) -> ZoneNotInstalled:
+def not_installed_error(name: str, zonepath: str, output: str | None) -> ZoneNotInstalled:
     """Return the error for an empty zonepath.
 
     The remedy mentions an install last: without the pool, it would create a second zone on the host's own disks.

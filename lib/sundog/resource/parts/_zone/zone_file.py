@@ -4,7 +4,7 @@ import os
 import re
 import shlex
 import unicodedata
-from typing import Iterator, Optional, Sequence
+from collections.abc import Iterator, Sequence
 
 from sundog.config import _zone_file_meaning
 from sundog.config.zone_config_field import ZoneDescription
@@ -206,7 +206,7 @@ def find_errors(text: str) -> list[tuple[str, str]]:
     return errors
 
 
-def read_text(path: str) -> Optional[str]:
+def read_text(path: str) -> str | None:
     try:
         with open(path, encoding="utf-8") as file:
             return file.read()
@@ -428,7 +428,7 @@ def without_autoboot(export: str) -> str:
     return re.sub(r'(?m)^(\s*set\s+autoboot\s*=\s*)"?true"?', r"\1false", export)
 
 
-def mismatch_problem(zone: str, text: str, existing: Zone) -> Optional[Problem]:
+def mismatch_problem(zone: str, text: str, existing: Zone) -> Problem | None:
     """Return a problem if this host's zone of that name has another zonepath or brand than the cluster's file."""
     wanted = global_properties(text)
     path = wanted.get("zonepath", "")

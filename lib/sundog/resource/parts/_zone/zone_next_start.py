@@ -5,7 +5,7 @@ import itertools
 import os
 import re
 import stat
-from typing import Iterator, Mapping, Optional, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 from sundog.errors import SundogError
 from sundog.kinds import Problem
@@ -60,7 +60,7 @@ def _rate_missing(text: str, name: str) -> StartRating:
     return FailsBecauseOf(name) if name in verified else NextStart.MAY_FAIL
 
 
-def explain_failed_boot(run: Run, zone: str, text: str) -> Optional[zones.ZoneFailed]:
+def explain_failed_boot(run: Run, zone: str, text: str) -> zones.ZoneFailed | None:
     """Return an error that names a missing path or dataset of the zone, or None if it is not known to lack one."""
     # zoneadm boots a zone without a missing device (zoneadm.c, verify_handle), so that would hide the real error.
     devices = [properties.get("match") for kind, properties in zone_file.zone_resources(text) if kind == "device"]

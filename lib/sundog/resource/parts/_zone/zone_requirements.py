@@ -1,7 +1,7 @@
 """Records on the owner which OS release, host paths and datalinks a zone needs, and checks them on standbys."""
 
 import os
-from typing import Iterator, Mapping, Optional, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 from sundog._cautions import after_drain
 from sundog.errors import SundogError
@@ -153,7 +153,7 @@ def _list_addresses(text: str, link_name: str) -> list[str]:
     ]
 
 
-def parent_problem(host: Host, name: str, known: Mapping[str, str], text: str) -> Optional[Problem]:
+def parent_problem(host: Host, name: str, known: Mapping[str, str], text: str) -> Problem | None:
     """Return a problem if the attach would refuse the parent of the zonepath here. Raises CommandFailed.
 
     A standby cannot see what the pool will mount. The parent is therefore checked only if the owner has reported it as

@@ -7,7 +7,7 @@ booting while `zoneadm shutdown` waits (lscf_set_runlevel in init.c).
 import contextlib
 import itertools
 import threading
-from typing import Iterator
+from collections.abc import Iterator
 
 from sundog.errors import SundogError
 from sundog.solaris import smf

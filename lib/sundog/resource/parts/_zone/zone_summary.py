@@ -2,7 +2,7 @@
 
 import re
 from functools import lru_cache
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog.resource.parts._zone import zone_addresses, zone_file
 
@@ -14,7 +14,7 @@ _MEMORY_CONTROL = re.compile(r'name="?zone\.max-physical-memory"?[\s;]+add value
 class ZoneSummary(NamedTuple):
     brand: str
     addresses: tuple[str, ...]
-    memory_bytes: Optional[int]
+    memory_bytes: int | None
 
 
 @lru_cache(maxsize=2048)
@@ -24,7 +24,7 @@ def summarise_file(text: str) -> ZoneSummary:
     return ZoneSummary(brand, tuple(zone_addresses.list_numeric(text)), _find_memory(text, brand))
 
 
-def _find_memory(text: str, brand: str) -> Optional[int]:
+def _find_memory(text: str, brand: str) -> int | None:
     """Return the RAM of a virtual machine, or else the cap on physical memory. None if the file sets neither."""
     sizes = _MEMORY_CONTROL.findall(text)
     for kind, properties in zone_file.zone_resources(text):
@@ -36,6 +36,6 @@ def _find_memory(text: str, brand: str) -> Optional[int]:
     return _parse_size(sizes[-1]) if sizes else None
 
 
-def _parse_size(text: str) -> Optional[int]:
+def _parse_size(text: str) -> int | None:
     match = _SIZE.fullmatch(text)
     return int(float(match[1]) * (1 << 10 * " KMGT".index(match[2].upper() or " "))) if match else None

@@ -13,7 +13,7 @@ because an image keeps them in the same layout (pkg5, doc/on-disk-format.txt).
 import contextlib
 import os
 import time
-from typing import Mapping, Sequence, Union
+from collections.abc import Mapping, Sequence
 
 from sundog import atomic_files
 from sundog.errors import SundogError
@@ -97,7 +97,7 @@ def _run_checked(run: Run, argv: Sequence[str], timeout_s: float) -> bool:
     return result.ok
 
 
-def _describe(error: Union[SundogError, OSError]) -> str:
+def _describe(error: SundogError | OSError) -> str:
     if isinstance(error, OSError):
         return msg("{filename}: {error}", filename=clean(str(error.filename)), error=strerror(error))
     if isinstance(error, CommandFailed) and error.done.said and not error.done.timed_out:

@@ -5,7 +5,7 @@ boot. Frames for the MAC address of a local VNIC never reach the wire. While the
 zones cannot reach the zone on its new owner.
 """
 
-from typing import Iterator, Sequence
+from collections.abc import Iterator, Sequence
 
 from sundog.errors import SundogError
 from sundog.kinds import Problem

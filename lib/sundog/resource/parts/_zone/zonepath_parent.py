@@ -5,7 +5,7 @@ detach do not check that, so a wrong layout would otherwise show only at the fir
 """
 
 import os
-from typing import Optional, Sequence
+from collections.abc import Sequence
 
 from sundog.kinds import Problem
 from sundog.messages import msg
@@ -70,7 +70,7 @@ def is_parent_local(host: Host, zonepath: str) -> bool:
     )
 
 
-def check_local_parent(host: Host, zone: str, zonepath: str) -> Optional[Problem]:
+def check_local_parent(host: Host, zone: str, zonepath: str) -> Problem | None:
     """Check a parent that is on the host's own storage, and so exists without the pool. Raises CommandFailed."""
     if parent_directory(zonepath) == "/":
         return parent_problem(zone, zonepath)

@@ -4,7 +4,8 @@ The server's user reads the files, because their words are quoted, and a link or
 """
 
 import re
-from typing import Iterable, Iterator, Mapping, Optional, TypeVar
+from collections.abc import Iterable, Iterator, Mapping
+from typing import TypeVar
 
 from sundog.messages import msg
 from sundog.resource.parts.application.shell import SH, ServerAccount, ServerShell
@@ -27,18 +28,18 @@ _VARIABLE = re.compile(r"\$\{(\w+)\}")
 Fact = TypeVar("Fact", bound=tuple[object, ...])
 
 
-def read_whole(shell: ServerShell, user: Optional[ServerAccount], *paths: str, limits: type[Reply] = Files) -> str:
+def read_whole(shell: ServerShell, user: ServerAccount | None, *paths: str, limits: type[Reply] = Files) -> str:
     """Return the text of the regular files among `paths`. Raises InputTooLarge."""
     return _read(shell, user, _untrusted.READ_STARTS, paths, limits)
 
 
-def read_matching(shell: ServerShell, user: Optional[ServerAccount], pattern: str) -> Iterator[tuple[str, str]]:
+def read_matching(shell: ServerShell, user: ServerAccount | None, pattern: str) -> Iterator[tuple[str, str]]:
     """Return the name and the text of each regular file that matches a shell pattern. Raises InputTooLarge."""
     return _untrusted.split_files(_read(shell, user, _untrusted.READ_MATCHING, (pattern,), Files))
 
 
 def _read(
-    shell: ServerShell, user: Optional[ServerAccount], script: str, paths: tuple[str, ...], limits: type[Reply]
+    shell: ServerShell, user: ServerAccount | None, script: str, paths: tuple[str, ...], limits: type[Reply]
 ) -> str:
     try:
         result = shell.run(limits([SH, "-c", script, "sh", str(limits.MAX_BYTES), *paths]), user)
@@ -51,7 +52,7 @@ def _read(
     return result.out
 
 
-def read_for_start(shell: ServerShell, user: Optional[ServerAccount], *paths: str) -> str:
+def read_for_start(shell: ServerShell, user: ServerAccount | None, *paths: str) -> str:
     """Like `read_whole`, but a large configuration must not prevent a start. Only its needed lines are returned."""
     try:
         return read_whole(shell, user, *paths)

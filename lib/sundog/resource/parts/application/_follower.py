@@ -12,7 +12,6 @@ Usage: python launch.py -m sundog.resource.parts.application._follower PID TYPE 
 import contextlib
 import os
 import sys
-from typing import Optional
 
 import sundog
 from sundog import polling
@@ -60,7 +59,7 @@ def _build_command(server: Application, main_pid: int) -> list[str]:
     return [*_PYTHON, "-c", _AWAIT_EXIT, str(main_pid), *after_exit]
 
 
-def _await_successor(server: Application, exited_pid: int) -> Optional[int]:
+def _await_successor(server: Application, exited_pid: int) -> int | None:
     """Return the main process of the restarted server, or None if there is none. Raises SundogError."""
     setup = discovery.load_setup(server)
     # A server removes its pid file unless it crashes.

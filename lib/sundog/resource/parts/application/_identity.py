@@ -9,9 +9,10 @@ import copy
 import os
 import re
 import time
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from itertools import chain
-from typing import TYPE_CHECKING, Callable, Iterable, Mapping, NamedTuple, Optional, Sequence
+from typing import TYPE_CHECKING, NamedTuple
 
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import Problem
@@ -49,7 +50,7 @@ class UserRequired(ConfigProblem):
 
 
 def settle_user(
-    server: Application, programs: Optional[Sequence[str]] = None, inspector: Optional[PathInspector] = None
+    server: Application, programs: Sequence[str] | None = None, inspector: PathInspector | None = None
 ) -> ServerAccount:
     """Return the user who may run `programs`, by default all installed ones. Raises UserRequired, SundogError."""
     shell = server.shell
@@ -188,13 +189,13 @@ def _describe_stranger(server: Application, user: ServerAccount, writer: Writer,
 class _Review(NamedTuple):
     subject: object  # the parameters and the user that were reviewed
     valid_until: float
-    doubt: Optional[SundogError]
+    doubt: SundogError | None
 
 
 _reviews: dict[tuple[str, str], _Review] = {}  # by zone and server
 
 
-def find_doubt(server: Application, setup: Optional[ServerSetup]) -> Optional[SundogError]:
+def find_doubt(server: Application, setup: ServerSetup | None) -> SundogError | None:
     """Return why the server's files must not be run as the user of its last start, or None. Raises SundogError."""
     if server.params.user is not None and (setup is None or server.params.user == setup.user.name):
         return None
@@ -216,8 +217,8 @@ def find_doubt(server: Application, setup: Optional[ServerSetup]) -> Optional[Su
 
 
 def review_running(
-    server: Application, setup: Optional[ServerSetup], shell: ServerShell, is_periodic: bool
-) -> Optional[SundogError]:
+    server: Application, setup: ServerSetup | None, shell: ServerShell, is_periodic: bool
+) -> SundogError | None:
     """Like `find_doubt` in a shell with a deadline. A periodic check, or a busy host, reuses an earlier result.
 
     That is safe, because only root or the user can open a safe path to others.
@@ -252,7 +253,7 @@ def can_ask(server: Application, setup: ServerSetup) -> bool:
 
 
 def select_own(
-    server: Application, setup: Optional[ServerSetup]
+    server: Application, setup: ServerSetup | None
 ) -> Callable[[Sequence[ServerProcess]], list[ServerProcess]]:
     """Return the `select_processes` of a stop. A link in place of `data` must not end another user's server."""
     shell = server.shell
@@ -318,7 +319,7 @@ def check_hint(server: Application, known: Mapping[str, str]) -> list[Problem]:
 # ---- checks before a start
 
 
-def find_refusal(server: Application) -> Optional[UserRequired]:
+def find_refusal(server: Application) -> UserRequired | None:
     """Return why a start would be refused, or None. A host that does not have the server's files now finds nothing."""
     try:
         if server.params.user is None:

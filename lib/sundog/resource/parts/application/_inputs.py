@@ -2,7 +2,7 @@
 
 import posixpath
 import re
-from typing import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 
 from sundog.resource.parts.application._path_access import (
     BATCH_SIZE,

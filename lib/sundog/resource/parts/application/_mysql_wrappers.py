@@ -6,7 +6,7 @@ The script chooses its data directory from its arguments, else from the option f
 
 import posixpath
 import re
-from typing import Callable, Mapping, Optional, Sequence
+from collections.abc import Callable, Mapping, Sequence
 
 from sundog.errors import SundogError
 from sundog.resource.parts.application.processes import (
@@ -41,7 +41,7 @@ def find_ancestors(processes: Sequence[ServerProcess], everything: Sequence[Serv
 
 
 def end_wrappers(
-    server: Application, setup: Optional[ServerSetup], wrappers: Sequence[ServerProcess], read_options: OptionReader
+    server: Application, setup: ServerSetup | None, wrappers: Sequence[ServerProcess], read_options: OptionReader
 ) -> None:
     """Kill those of the wrappers that serve this data. The script ignores every milder signal."""
     shell = server.shell
@@ -62,7 +62,7 @@ def end_wrappers(
 
 
 def _select_able(
-    server: Application, setup: Optional[ServerSetup], wrappers: Sequence[ServerProcess]
+    server: Application, setup: ServerSetup | None, wrappers: Sequence[ServerProcess]
 ) -> list[ServerProcess]:
     """Leave out the wrappers of other zones, and of users who cannot open the data.
 
@@ -80,7 +80,7 @@ def _select_able(
 
 
 def _serves_data(
-    server: Application, setup: Optional[ServerSetup], wrapper: ServerProcess, read_options: OptionReader
+    server: Application, setup: ServerSetup | None, wrapper: ServerProcess, read_options: OptionReader
 ) -> bool:
     """Return whether the wrapper would start a server on this data. Raises SundogError."""
     shell = server.shell
@@ -97,7 +97,7 @@ def _read_arguments(server: Application, process: ServerProcess) -> list[str]:
 
 
 def _find_data(
-    server: Application, setup: Optional[ServerSetup], wrapper: ServerProcess, read_options: OptionReader
+    server: Application, setup: ServerSetup | None, wrapper: ServerProcess, read_options: OptionReader
 ) -> str:
     """A server that has hardly used the CPU may be a quiet one of another instance. Its own arguments decide."""
     arguments = _read_arguments(server, wrapper)

@@ -5,7 +5,8 @@ program tests the files only when they have changed.
 """
 
 import re
-from typing import Mapping, NamedTuple, Optional, Sequence
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
 
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import Problem
@@ -136,7 +137,7 @@ def _test_files(
         server.shell, [*(server_path.path for server_path in paths if server_path.role is not PathRole.DATA), *programs]
     )
     current = _PassedTest((server.params, setup.user, programs), files)
-    last: Optional[_PassedTest] = _passed.get(key)
+    last: _PassedTest | None = _passed.get(key)
     if last == current:
         return []
     try:

@@ -7,8 +7,9 @@ directory. A user who changes the path meanwhile is therefore still found, at th
 
 import posixpath
 import re
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from enum import Enum, auto
-from typing import Callable, Iterable, Iterator, NamedTuple, Optional, Sequence, Union
+from typing import NamedTuple
 
 from sundog.errors import SundogError
 from sundog.messages import msg
@@ -66,7 +67,7 @@ class PathAccess(NamedTuple):
 
     target: str  # without links
     kind: str = ""  # as ls(1) shows it, such as "d" or "-"; empty if the target does not exist
-    owner: Optional[int] = None
+    owner: int | None = None
     redirectors: tuple[Writer, ...] = ()  # can make the path lead elsewhere, or create it
     writers: tuple[Writer, ...] = ()  # can change the target itself
     link_makers: tuple[Writer, ...] = ()  # those of `redirectors` who could have made a link that was followed
@@ -95,7 +96,7 @@ class PathInspector:
         self.shell = shell
         self.locate = locate
         self._prefix = prefix
-        self._entries: dict[str, Optional[_Entry]] = {}
+        self._entries: dict[str, _Entry | None] = {}
         self._ids: dict[tuple[str, str], str] = {}
 
     def inspect(self, path: str) -> PathAccess:
@@ -134,7 +135,7 @@ class PathInspector:
             raise InputTooLarge(patterns[0], msg("{count} entries", count=MAX_NAMES))
         return [line.removeprefix(self._prefix) for line in result.out.split("\n") if line.startswith("/")]
 
-    def _follow(self, path: str) -> Union[PathAccess, list[str]]:
+    def _follow(self, path: str) -> PathAccess | list[str]:
         """Return the result, or the paths that must be read first."""
         names = path.split("/")
         current = "/"
@@ -235,7 +236,7 @@ def _list_steps(directory: str, names: Sequence[str]) -> Iterator[str]:
         yield directory
 
 
-def _list_replacers(directory: Optional[_Entry], entry: Optional[_Entry]) -> tuple[Writer, ...]:
+def _list_replacers(directory: _Entry | None, entry: _Entry | None) -> tuple[Writer, ...]:
     """Return who can put something else in the place of an entry of a directory.
 
     A sticky directory, such as /tmp, protects only its subdirectories. Anyone could have put a hard link there.
@@ -247,7 +248,7 @@ def _list_replacers(directory: Optional[_Entry], entry: Optional[_Entry]) -> tup
     return directory.writers + directory.guests
 
 
-def parse_acl_entry(line: str, path: str, group: int) -> Optional[Writer]:
+def parse_acl_entry(line: str, path: str, group: int) -> Writer | None:
     """Return whom a line of `ls -nV` allows to change the file, unless that is its owner. A denial is not relied on."""
     ace = _ACE.fullmatch(line)
     ufs_entry = _UFS_ENTRY.fullmatch(line)

@@ -1,7 +1,7 @@
 """Finds the user and the programs of a server, and saves the result for its health checks."""
 
 import json
-from typing import Mapping, Optional, Sequence
+from collections.abc import Mapping, Sequence
 
 from sundog.errors import ConfigProblem
 from sundog.messages import msg
@@ -124,7 +124,7 @@ def save_setup(server: Application, setup: ServerSetup) -> None:
     server.shell.require(script, _setup_file(server), json.dumps(setup))
 
 
-def load_setup(server: Application) -> Optional[ServerSetup]:
+def load_setup(server: Application) -> ServerSetup | None:
     """Return the setup of the last start since the boot, or None if there was none."""
     try:
         user, installation, settings = json.loads(read_whole(server.shell, None, _setup_file(server), limits=Reply))

@@ -1,7 +1,8 @@
 """What an application type reports about its running server."""
 
+from collections.abc import Sequence
 from enum import IntEnum
-from typing import NamedTuple, Sequence
+from typing import NamedTuple
 
 from sundog.unavailability import UnavailableCode
 

@@ -6,7 +6,7 @@ hang. A server that says that it is starting or recovering never fails a check.
 """
 
 import time
-from typing import Optional, Sequence
+from collections.abc import Sequence
 
 from sundog.errors import SundogError
 from sundog.kinds import Condition, State
@@ -31,9 +31,7 @@ _NO_REPLY = (ReplyKind.SILENT, ReplyKind.REFUSED)
 _CONDITIONS = {ReplyKind.ANSWERS: Condition.ONLINE, ReplyKind.BROKEN: Condition.FAILED}
 
 
-def check_server(
-    server: Application, timeout_s: float, is_second_look: bool, check_host: Optional[Host] = None
-) -> State:
+def check_server(server: Application, timeout_s: float, is_second_look: bool, check_host: Host | None = None) -> State:
     """With `check_host`, a server that answers is also surveyed, which starts no recovery."""
     deadline = time.monotonic() + timeout_s
     hang = Condition.FAILED if is_second_look else Condition.UNKNOWN
@@ -84,7 +82,7 @@ def _has_exited(server: Application, main: ServerProcess) -> bool:
     return not server.shell.script('kill -s 0 "$1"', str(main.pid)).ok
 
 
-def _discover_if_safe(server: Application) -> Optional[ServerSetup]:
+def _discover_if_safe(server: Application) -> ServerSetup | None:
     """Return the setup of a server that was started by hand, or None if there is no user to run its programs."""
     try:
         return discovery.discover_setup(server)
@@ -92,14 +90,14 @@ def _discover_if_safe(server: Application) -> Optional[ServerSetup]:
         return None
 
 
-def _add_doubt(state: State, doubt: Optional[SundogError]) -> State:
+def _add_doubt(state: State, doubt: SundogError | None) -> State:
     if doubt is None:
         return state
     warning = join("; ", filter(None, (state.warning, doubt.what, doubt.remedy)))
     return state._replace(warning=warning, code=doubt.code)
 
 
-def find_stopped(server: Application) -> Optional[StoppedProcesses]:
+def find_stopped(server: Application) -> StoppedProcesses | None:
     """Return the stopped processes that keep the server from answering. No request is sent."""
     running = ProcessTracker(server.shell, server.select_processes).list_current()
     if not any(process.is_stopped for process in running):
@@ -110,7 +108,7 @@ def find_stopped(server: Application) -> Optional[StoppedProcesses]:
 
 def _select_stopped(
     server: Application, running: Sequence[ServerProcess], main: Sequence[ServerProcess]
-) -> Optional[StoppedProcesses]:
+) -> StoppedProcesses | None:
     """A server cannot answer if a main process is stopped, or if all its workers are."""
     workers = [process for process in running if process not in main]
     stopped = [process for process in main if process.is_stopped]

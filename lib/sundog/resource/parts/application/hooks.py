@@ -4,8 +4,9 @@ Each operation imports the module that does its work, because reading a configur
 of them.
 """
 
+from collections.abc import Mapping
 from math import ceil
-from typing import Any, Mapping, Optional
+from typing import Any
 
 from sundog.kinds import CARRIED, Activity, Permit, Problem, State
 from sundog.platforms._ratings import FailsBecauseOf, rating_errors
@@ -64,7 +65,7 @@ class ApplicationHooks:
         timeout_s = PATIENT * host.check_timeout_s
         return check_server(self._server(host.uncached(), params, timeout_s), timeout_s, True)
 
-    def find_stopped_server(self, host: Host, params: Any) -> Optional[StoppedProcesses]:
+    def find_stopped_server(self, host: Host, params: Any) -> StoppedProcesses | None:
         from sundog.resource.parts.application.health import find_stopped
 
         return find_stopped(self._server(host.uncached(), params, host.check_timeout_s))
@@ -118,7 +119,7 @@ class ApplicationHooks:
 
         return find_problems(self._server(host, params))
 
-    def find_activity(self, host: Host, params: Any, known: Mapping[str, str]) -> Optional[Activity]:
+    def find_activity(self, host: Host, params: Any, known: Mapping[str, str]) -> Activity | None:
         from sundog.resource.parts.application.standby import find_stray
 
         return find_stray(self._server(host, params))

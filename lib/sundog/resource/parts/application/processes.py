@@ -7,8 +7,9 @@ because a process that zlogin(1) starts gets a contract of its own, which SMF do
 """
 
 import re
+from collections.abc import Callable, Iterable, Sequence
 from itertools import islice
-from typing import Callable, Iterable, NamedTuple, Sequence
+from typing import NamedTuple
 
 from sundog.errors import SundogError
 from sundog.messages import msg

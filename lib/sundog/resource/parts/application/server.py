@@ -4,8 +4,9 @@ import posixpath
 import re
 import zlib
 from abc import ABC, abstractmethod
+from collections.abc import Collection, Mapping, Sequence
 from enum import Enum, auto
-from typing import Any, ClassVar, Collection, Mapping, NamedTuple, Optional, Sequence
+from typing import Any, ClassVar, NamedTuple
 
 from sundog.errors import ConfigProblem
 from sundog.messages import msg
@@ -67,7 +68,7 @@ class ServerReply(NamedTuple):
     kind: ReplyKind
     text: str
     warning: str = ""
-    unavailable: Optional[UnavailableCode] = None  # set if clients cannot work; `warning` or `text` says why
+    unavailable: UnavailableCode | None = None  # set if clients cannot work; `warning` or `text` says why
     access: str = ""  # the settings that may restrict clients; a change makes the survey due
 
 
@@ -137,7 +138,7 @@ class Application(ABC):
         return self.subject
 
     @property
-    def program_directory(self) -> Optional[str]:
+    def program_directory(self) -> str | None:
         """The directory of the programs, if the configuration names it."""
         return None if self.params.bin is None else str(self.params.bin.identity)
 
@@ -160,7 +161,7 @@ class Application(ABC):
         return self.version_command(program)
 
     @abstractmethod
-    def parse_version(self, program: str, output: str) -> Optional[Installation]:
+    def parse_version(self, program: str, output: str) -> Installation | None:
         """Return the installation that printed `output`, or None if the output has no version."""
 
     def require_data(self) -> None:  # noqa: B027
@@ -202,14 +203,14 @@ class Application(ABC):
         """Return whether a program runs that may be about to start the server again."""
         return False
 
-    def end_idle_supervisors(self, setup: Optional[ServerSetup]) -> None:  # noqa: B027
+    def end_idle_supervisors(self, setup: ServerSetup | None) -> None:  # noqa: B027
         """End the programs that have no server now, and would start one on the same data later."""
 
     @abstractmethod
-    def find_main(self, running: Sequence[ServerProcess], setup: Optional[ServerSetup]) -> list[ServerProcess]:
+    def find_main(self, running: Sequence[ServerProcess], setup: ServerSetup | None) -> list[ServerProcess]:
         """Return the processes without which the server does not work, or nothing if one of them is missing."""
 
-    def is_orphaned(self, running: Sequence[ServerProcess], setup: Optional[ServerSetup]) -> bool:
+    def is_orphaned(self, running: Sequence[ServerProcess], setup: ServerSetup | None) -> bool:
         """Return whether only workers are left, which cannot shut the server down cleanly."""
         return not self.find_main(running, setup)
 
@@ -251,7 +252,7 @@ class Application(ABC):
         result = self.shell.run([SH, "-c", script, "sh", self.scratch_file, *argv], setup.user)
         return result.ok, read_for_start(self.shell, None, self.scratch_file) + result.err
 
-    def finish_start(self, setup: ServerSetup, running: Sequence[ServerProcess]) -> Optional[ServerSetup]:
+    def finish_start(self, setup: ServerSetup, running: Sequence[ServerProcess]) -> ServerSetup | None:
         """Return the final setup if the server serves clients, or None if it is still starting."""
         is_ready = self.find_main(running, setup) and self.ask(setup, START_QUERY_S).kind is ReplyKind.ANSWERS
         return setup if is_ready else None
@@ -287,7 +288,7 @@ class Application(ABC):
         return False
 
     def request_stop(
-        self, stage: StopStage, running: Sequence[ServerProcess], setup: Optional[ServerSetup], timeout_s: float
+        self, stage: StopStage, running: Sequence[ServerProcess], setup: ServerSetup | None, timeout_s: float
     ) -> bool:
         """Ask the server to stop. Return False if this stage cannot work, so that nobody waits for it."""
         main = self.find_main(running, setup)

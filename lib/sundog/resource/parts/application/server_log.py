@@ -1,7 +1,7 @@
 """Reads what a server has logged during its start, and turns it into an error with a remedy."""
 
 import re
-from typing import Mapping, Sequence
+from collections.abc import Mapping, Sequence
 
 from sundog.errors import SundogError
 from sundog.messages import msg

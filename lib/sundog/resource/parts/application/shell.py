@@ -9,7 +9,8 @@ combines such commands in few scripts.
 
 import posixpath
 import re
-from typing import NamedTuple, Optional, Sequence
+from collections.abc import Sequence
+from typing import NamedTuple
 
 from sundog.errors import ConfigProblem
 from sundog.messages import msg, msg_in
@@ -73,7 +74,7 @@ class ServerShell:
         """Return a command as an operator types it in the global zone."""
         return f"zlogin {self.zone} {command}" if self.zone else command
 
-    def attempt(self, argv: Sequence[str], user: Optional[ServerAccount], timeout_s: float) -> CommandResult:
+    def attempt(self, argv: Sequence[str], user: ServerAccount | None, timeout_s: float) -> CommandResult:
         """Run a command as `user` or root, and return its result even after a timeout.
 
         Of a user's command, only the ends of the output are kept, unless `argv` has its own limits. Too much
@@ -87,7 +88,7 @@ class ServerShell:
             raise CommandFailed(result._replace(argv=argv))
         return result
 
-    def _run_as(self, argv: Sequence[str], account: Optional[ServerAccount], timeout_s: float) -> CommandResult:
+    def _run_as(self, argv: Sequence[str], account: ServerAccount | None, timeout_s: float) -> CommandResult:
         if self.zone:
             return self._run_in_zone(argv, account, timeout_s)
         if account is None:
@@ -102,7 +103,7 @@ class ServerShell:
             ) from None
         return self.host.run_as(entry, argv, timeout_s=timeout_s)
 
-    def _run_in_zone(self, argv: Sequence[str], user: Optional[ServerAccount], timeout_s: float) -> CommandResult:
+    def _run_in_zone(self, argv: Sequence[str], user: ServerAccount | None, timeout_s: float) -> CommandResult:
         from sundog.monitor.parts import zone_shell
 
         limits = _untrusted.find_limits(argv)
@@ -117,17 +118,17 @@ class ServerShell:
             raise CommandFailed(result._replace(argv=(zlogin, self.zone, argv[0])), "zoneadm list -cv")
         return zone_shell.decode_result(result, timeout_s)._replace(argv=tuple(argv))
 
-    def run(self, argv: Sequence[str], user: Optional[ServerAccount] = None) -> CommandResult:
+    def run(self, argv: Sequence[str], user: ServerAccount | None = None) -> CommandResult:
         result = self.attempt(argv, user, self.timeout_s)
         # A killed test of root would pass for a missing file. The crash of a server's own program is an answer.
         if result.timed_out or result.rc < 0 and user is None:
             raise CommandFailed(result, msg("check the load and the storage {where}", where=self.where))
         return result
 
-    def script(self, text: str, *arguments: str, user: Optional[ServerAccount] = None) -> CommandResult:
+    def script(self, text: str, *arguments: str, user: ServerAccount | None = None) -> CommandResult:
         return self.run([SH, "-c", text, "sh", *arguments], user)
 
-    def require(self, text: str, *arguments: str, user: Optional[ServerAccount] = None) -> str:
+    def require(self, text: str, *arguments: str, user: ServerAccount | None = None) -> str:
         """Run a script that must succeed, and return its output."""
         result = self.script(text, *arguments, user=user)
         if not result.ok:
@@ -138,7 +139,7 @@ class ServerShell:
         """Return the start of each regular file among `paths`. Root reads them, so the text must never be quoted."""
         return self.script(_untrusted.READ_STARTS, str(_untrusted.START_BYTES), *paths).out
 
-    def read_end(self, path: str, count: int, user: Optional[ServerAccount] = None) -> str:
+    def read_end(self, path: str, count: int, user: ServerAccount | None = None) -> str:
         """Return the last `count` bytes of a file. If root reads it, the text must never be quoted."""
         return self.run(_untrusted.Listing([SH, "-c", _untrusted.READ_ENDS, "sh", str(count), path]), user).out
 
@@ -148,12 +149,12 @@ class ServerShell:
     def remove(self, paths: Sequence[str], user: ServerAccount) -> None:
         self.require('rm -f "$@"', *paths, user=user)
 
-    def read_owner_and_size(self, path: str) -> Optional[tuple[int, int]]:
+    def read_owner_and_size(self, path: str) -> tuple[int, int] | None:
         """Return the user ID and the size of a file or directory, or None if it does not exist."""
         fields = self.run(["/bin/ls", "-ldnL", path]).out.split()
         return (int(fields[2]), int(fields[4])) if fields[4:] and _are_numbers(fields[2], fields[4]) else None
 
-    def find_account(self, name_or_uid: str) -> Optional[ServerAccount]:
+    def find_account(self, name_or_uid: str) -> ServerAccount | None:
         fields = self.run(["/usr/bin/getent", "passwd", name_or_uid]).out.strip().split(":")
         if len(fields) < 7 or not _are_numbers(*fields[2:4]) or not (fields[0] + fields[5]).isprintable():
             return None

@@ -5,7 +5,8 @@ A server in a zone is not compared, because its programs and users move with the
 
 import json
 import socket
-from typing import Mapping, NamedTuple, Optional
+from collections.abc import Mapping
+from typing import NamedTuple
 
 from sundog.errors import ConfigProblem
 from sundog.kinds import Activity, Problem
@@ -54,7 +55,7 @@ def describe_requirements(server: Application) -> dict[str, str]:
     return {identity_key(server): ":".join(requirements)}
 
 
-def find_stray(server: Application) -> Optional[Activity]:
+def find_stray(server: Application) -> Activity | None:
     """Detect the server on a host where its group does not run. In a zone, the zone itself is the stray."""
     running = [] if server.shell.zone else server.select_processes(list_processes(server.shell))
     if not running:
@@ -108,7 +109,7 @@ def _has_listener(port: int) -> bool:
         return connection.connect_ex(("127.0.0.1", port)) == 0
 
 
-def _check_user_and_programs(server: Application, required: Optional[ServerRequirements]) -> list[Problem]:
+def _check_user_and_programs(server: Application, required: ServerRequirements | None) -> list[Problem]:
     """Return the problems of the user. Raises ConfigProblem for those of the programs, which run as that user."""
     name = server.params.user or (required.user if required else "")
     user = server.shell.find_account(name) if name else None
@@ -120,7 +121,7 @@ def _check_user_and_programs(server: Application, required: Optional[ServerRequi
     return problems
 
 
-def _check_programs(server: Application, required: Optional[ServerRequirements], user: Optional[ServerAccount]) -> None:
+def _check_programs(server: Application, required: ServerRequirements | None, user: ServerAccount | None) -> None:
     if required is None or user is None:
         # Before the first start, a configured directory may be on storage that is not here yet.
         if server.program_directory is None:

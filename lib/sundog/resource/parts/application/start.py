@@ -1,7 +1,8 @@
 """Starts a server, and waits for as long as its start makes progress."""
 
 import time
-from typing import Mapping, NamedTuple, Sequence
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
 
 from sundog.errors import SundogError
 from sundog.messages import msg

@@ -1,7 +1,7 @@
 """Stops a server in stages, and confirms that none of its processes is left."""
 
 import time
-from typing import Optional, Sequence
+from collections.abc import Sequence
 
 from sundog import platforms, polling
 from sundog.errors import SundogError
@@ -69,7 +69,7 @@ def _is_running_or_restarting(server: Application) -> bool:
     return False
 
 
-def stop_processes(server: Application, setup: Optional[ServerSetup], began_at: Optional[float] = None) -> None:
+def stop_processes(server: Application, setup: ServerSetup | None, began_at: float | None = None) -> None:
     """Try each stop stage of the type, then SIGKILL. Raises ProcessStuck."""
     shell = server.shell
     began_at = time.monotonic() if began_at is None else began_at

@@ -7,7 +7,7 @@ instance is transient. Under systemd, a server stays in the control group of its
 
 import re
 import time
-from typing import Iterator, Mapping, Optional
+from collections.abc import Iterator, Mapping
 
 from sundog import platforms, polling
 from sundog._cautions import interrupting_users
@@ -134,7 +134,7 @@ def _find_competing_services(server: Application) -> Iterator[str]:
                 yield fmri
 
 
-def _is_active(state: Optional[smf.InstanceState]) -> bool:
+def _is_active(state: smf.InstanceState | None) -> bool:
     return state is not None and (state.moving or state.state not in (smf.DISABLED, smf.MAINTENANCE))
 
 

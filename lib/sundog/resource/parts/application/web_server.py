@@ -3,7 +3,8 @@
 import posixpath
 import re
 from abc import abstractmethod
-from typing import Annotated, Any, Iterable, Mapping, NamedTuple, Optional, Sequence
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Annotated, Any, NamedTuple
 
 from sundog.config.application_fields import (
     ApplicationTimeout,
@@ -47,7 +48,7 @@ _LOOPBACK = {"": "127.0.0.1", "*": "127.0.0.1", "0.0.0.0": "127.0.0.1", "::": ":
 _VOLATILE_PATH = re.compile(r"(?m)^[^#\n]*?[\s\"':=]((?:/var/run|/run|/system/volatile)/[\w./-]+)")
 
 
-def parse_address(text: str) -> Optional[tuple[str, int]]:
+def parse_address(text: str) -> tuple[str, int] | None:
     """Return the host and port at which a client reaches a server that listens at `text`, or None if it is invalid."""
     match = _ADDRESS.fullmatch(text)
     if match is None or not 0 < int(match[2]) < 65536:
@@ -69,10 +70,10 @@ class ListenAddress(Field):
 class WebServerParams(NamedTuple):
     config: Annotated[WebServerConfig, "the server's main configuration file"]
     zone: ZoneKey = None
-    user: Annotated[Optional[ApplicationUser], "the user of the master process", "the owner of `config`"] = None
-    bin: Annotated[Optional[ProgramDirectory], "the directory of the server program", "the newest installed"] = None
+    user: Annotated[ApplicationUser | None, "the user of the master process", "the owner of `config`"] = None
+    bin: Annotated[ProgramDirectory | None, "the directory of the server program", "the newest installed"] = None
     listen: Annotated[
-        Optional[ListenAddress], "where the health check connects", "the first address in `config` that answers"
+        ListenAddress | None, "where the health check connects", "the first address in `config` that answers"
     ] = None
     timeout: StartTimeoutKey = ApplicationTimeout("1m")
     stop_timeout: StopTimeoutKey = ApplicationTimeout("1m")
@@ -144,7 +145,7 @@ class WebServer(Application):
         paths = re.findall(rf" {self.SUBJECT_OPTION} ?(/\S+)", process.arguments)
         return self.subject in map(posixpath.normpath, paths)
 
-    def parse_version(self, program: str, output: str) -> Optional[Installation]:
+    def parse_version(self, program: str, output: str) -> Installation | None:
         version = re.search(r"version: [\w-]+/(\d+\.\d+\.\d+)", output)
         return Installation(program, self.PRODUCT, version[1]) if version else None
 
@@ -152,7 +153,7 @@ class WebServer(Application):
         """An earlier series may lack directives that the configuration uses."""
         return standby.numbers[:2] >= owner.numbers[:2]
 
-    def find_main(self, running: Sequence[ServerProcess], setup: Optional[ServerSetup]) -> list[ServerProcess]:
+    def find_main(self, running: Sequence[ServerProcess], setup: ServerSetup | None) -> list[ServerProcess]:
         """Prefer the master that the start has found, because a reload empties the pid file for a moment."""
         if setup is None:
             return []
@@ -181,13 +182,13 @@ class WebServer(Application):
     def run_in_background(self, setup: ServerSetup, argv: Sequence[str], stale: Sequence[str] = ()) -> int:
         return super().run_in_background(setup, [SH, "-c", _WITH_ALL_DESCRIPTORS, "sh", *argv], stale)
 
-    def choose_addresses(self, configured: Iterable[Optional[tuple[str, int]]]) -> list[tuple[str, int]]:
+    def choose_addresses(self, configured: Iterable[tuple[str, int] | None]) -> list[tuple[str, int]]:
         given = configured if self.params.listen is None else [parse_address(self.params.listen)]
         # The shell that connects inside a zone cannot open a Unix socket.
         usable = (address for address in given if address and not (self.shell.zone and address[0].startswith("/")))
         return list(dict.fromkeys(usable))[:MAX_ADDRESSES]
 
-    def finish_start(self, setup: ServerSetup, running: Sequence[ServerProcess]) -> Optional[ServerSetup]:
+    def finish_start(self, setup: ServerSetup, running: Sequence[ServerProcess]) -> ServerSetup | None:
         """The master writes its pid file after it has opened its sockets. Those that are closed now are not in use."""
         master = self.named_in_pid_file(running, setup.settings["pid_file"])
         if not master:

@@ -3,7 +3,7 @@
 import os
 import re
 import zlib
-from typing import Mapping
+from collections.abc import Mapping
 
 from sundog.errors import ConfigProblem
 from sundog.kinds import Problem

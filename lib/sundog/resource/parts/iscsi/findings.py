@@ -1,6 +1,6 @@
 """The reasons why a volume is not served, or would not be served in the same way after a failover."""
 
-from typing import Sequence
+from collections.abc import Sequence
 
 from sundog.messages import join, msg
 from sundog.resource.parts.iscsi.lun_records import NOT_SERVED, PROPERTY

@@ -5,7 +5,8 @@ groups see the volume, and by `served=no` once it is removed. An operator writes
 """
 
 import re
-from typing import Iterable, NamedTuple, Optional
+from collections.abc import Iterable
+from typing import NamedTuple
 
 from sundog.method_args import decode_value, encode_value
 from sundog.solaris.storage import zfs
@@ -26,7 +27,7 @@ class LunRecord(NamedTuple):
     guid: str = ""
     target: str = ""
     volume: str = ""
-    hosts: Optional[tuple[str, ...]] = None
+    hosts: tuple[str, ...] | None = None
     is_retired: bool = False
 
     def collides_with(self, other: "LunRecord") -> bool:
@@ -44,7 +45,7 @@ class VolumeProperties(NamedTuple):
     """`text` is the value of the property, or "" if it is unset or inherited. `record` is None unless that is valid."""
 
     text: str
-    record: Optional[LunRecord]
+    record: LunRecord | None
     sync: str
 
 
@@ -63,7 +64,7 @@ def format_record(record: LunRecord) -> str:
     return " ".join([str(record.lun), *(f"{name}={value}" for name, value in fields.items() if value)])
 
 
-def parse_record(text: str) -> Optional[LunRecord]:
+def parse_record(text: str) -> LunRecord | None:
     """Return the record, or None if the text is not one. Fields of later releases are ignored."""
     number, *words = text.split() or [""]
     if not re.fullmatch("[0-9]{1,5}", number) or int(number) > MAX_LUN:

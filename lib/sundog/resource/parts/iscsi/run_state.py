@@ -4,7 +4,8 @@ import contextlib
 import json
 import os
 import time
-from typing import ContextManager, Iterable, Iterator, Optional
+from collections.abc import Iterable, Iterator
+from contextlib import AbstractContextManager
 
 from sundog import atomic_files
 from sundog.system import lock
@@ -31,7 +32,7 @@ def _path(target: str) -> str:
     return f"{DIRECTORY}/iscsi-{target}"
 
 
-def hold_lock(target: str) -> ContextManager[bool]:
+def hold_lock(target: str) -> AbstractContextManager[bool]:
     """Keep the start, the stop and the work after a health check apart. Yields False if /var/run is full."""
     return lock.exclusive_lock(f"{_path(target)}.lock", wait=True)
 
@@ -49,7 +50,7 @@ def hold_import_locks(pools: Iterable[str]) -> Iterator[None]:
         yield
 
 
-def load(target: str) -> Optional[RunState]:
+def load(target: str) -> RunState | None:
     state = RunState(False)
     try:
         with open(_path(target), encoding="utf-8") as file:

@@ -1,7 +1,8 @@
 """The keys of an iscsi-target in cluster.yaml, and the types of their values."""
 
 import re
-from typing import Annotated, Any, Mapping, NamedTuple, Optional
+from collections.abc import Mapping
+from typing import Annotated, Any, NamedTuple
 
 from sundog.config.fields import Field, Word, strangers
 from sundog.config.monitor_fields import PasswordFile
@@ -119,30 +120,30 @@ class SyncMode(Word):
 class Params(NamedTuple):
     target: Annotated[TargetName, "the target's name, the same on every host"]
     volumes: Annotated[
-        Optional[tuple[VolumeName, ...]], "the volumes to serve; each keeps its first LUN", "set `volumes_below`"
+        tuple[VolumeName, ...] | None, "the volumes to serve; each keeps its first LUN", "set `volumes_below`"
     ] = None
     initiators: Annotated[
-        Optional[tuple[IscsiName, ...]], "the initiators that may access the volumes", "set `host_groups` or `access`"
+        tuple[IscsiName, ...] | None, "the initiators that may access the volumes", "set `host_groups` or `access`"
     ] = None
     sync: Annotated[
-        Optional[SyncMode],
+        SyncMode | None,
         "`always`: a write is on disk before it is acknowledged; `standard`: it may be cached",
         "`always`",
     ] = None
     volumes_below: Annotated[
-        Optional[VolumeTree], "a pool or file system, to serve the logical units of all its volumes", "set `volumes`"
+        VolumeTree | None, "a pool or file system, to serve the logical units of all its volumes", "set `volumes`"
     ] = None
     host_groups: Annotated[
-        Optional[tuple[HostGroupName, ...]],
+        tuple[HostGroupName, ...] | None,
         "the host groups that may access the volumes; with `initiators`, the one group that is created for them",
         "a group for each initiator",
     ] = None
     chap_secret_file: Annotated[
-        Optional[ChapSecretFile],
+        ChapSecretFile | None,
         "a file with the CHAP secret of the initiators, on each node",
         "the host's default",
     ] = None
-    chap_user: Annotated[Optional[ChapUser], "the CHAP user of the initiators", "each initiator's name"] = None
+    chap_user: Annotated[ChapUser | None, "the CHAP user of the initiators", "each initiator's name"] = None
 
     def defaults(self) -> Mapping[str, str]:
         return {"sync": "always"}

@@ -6,7 +6,7 @@ another layout is left out, and the caller asks stmfadm.
 """
 
 import re
-from typing import Mapping, Optional, Sequence
+from collections.abc import Mapping, Sequence
 
 from sundog.resource.parts.iscsi.views import ALL, ViewEntry
 from sundog.solaris import smf
@@ -42,7 +42,7 @@ def _read_groups(host: Host, names: Sequence[str]) -> dict[str, dict[str, str]]:
     return groups
 
 
-def _parse_view(properties: Mapping[str, str]) -> Optional[ViewEntry]:
+def _parse_view(properties: Mapping[str, str]) -> ViewEntry | None:
     if properties.keys() != _PROPERTIES or not re.fullmatch("[0-9a-f]{16}", properties["lu_nbr"]):
         return None
     return ViewEntry(

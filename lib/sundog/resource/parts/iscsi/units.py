@@ -1,6 +1,6 @@
 """Keeps a target's logical units and the records of their LUNs in agreement. Callers hold the target's lock."""
 
-from typing import Collection, Iterable, Mapping, Optional, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from sundog.errors import ConfigProblem, SundogError
 from sundog.messages import msg
@@ -43,7 +43,7 @@ def delete_units(host: Host, guids: Sequence[str], *options: str) -> None:
                 raise
 
 
-def set_sync(host: Host, params: Params, volumes: Optional[Sequence[str]] = None) -> None:
+def set_sync(host: Host, params: Params, volumes: Sequence[str] | None = None) -> None:
     """Set the volumes' `sync` property, because an initiator does not resend writes that a crashed host had cached.
 
     Disabling the unit's write cache (wcd) would not be enough, because initiators enable it again.
@@ -180,7 +180,7 @@ class TargetUnits:
             del self._records[unit.volume]
             self._state.view_counts.pop(unit.guid, None)
 
-    def _interpret_views(self, unit: LogicalUnit) -> Optional[LunRecord]:
+    def _interpret_views(self, unit: LogicalUnit) -> LunRecord | None:
         """Return the record for the unit's views, if they have one LUN, and note the views that it cannot express."""
         params = self._params
         entries = self._views.get(unit.guid, {}).values()
@@ -269,7 +269,7 @@ class TargetUnits:
             self._note(name, findings.DUPLICATE, rival)
         return {name: record for name, record in wanted.items() if name not in rivals}
 
-    def _choose_record(self, name: str, chosen: Mapping[str, LunRecord]) -> Optional[LunRecord]:
+    def _choose_record(self, name: str, chosen: Mapping[str, LunRecord]) -> LunRecord | None:
         volume = self._volumes.get(name)
         record = self._records.get(name)
         is_listed = name in self._listed

@@ -1,7 +1,8 @@
 """Reads, creates and removes the views through which a target's initiators see a logical unit."""
 
 import re
-from typing import Callable, NamedTuple, Optional, Sequence, TypeVar
+from collections.abc import Callable, Sequence
+from typing import NamedTuple
 
 from sundog.resource.parts.iscsi.settings import Params
 from sundog.solaris.host import Host
@@ -13,7 +14,6 @@ from sundog.system.run import CommandFailed
 ALL = "All"
 _PARALLEL_COMMANDS = 4
 _NO_VIEWS = ("no views found", "not found")
-_Result = TypeVar("_Result")
 
 
 class ViewEntry(NamedTuple):
@@ -43,7 +43,7 @@ def list_views_of_units(host: Host, units: Sequence[str]) -> dict[str, dict[str,
     return map_units(lambda unit: list_views(host, unit), units)
 
 
-def map_units(action: Callable[[str], _Result], units: Sequence[str]) -> dict[str, _Result]:
+def map_units[Result](action: Callable[[str], Result], units: Sequence[str]) -> dict[str, Result]:
     """Read or change the views of several units at once, and return the result for each.
 
     The kernel changes views under a mutex, and libstmf stores those of each unit in its own property groups (store.c).
@@ -63,7 +63,7 @@ def configured_host_groups(params: Params) -> tuple[str, ...]:
     return (ALL,) if params.initiators is None else tuple(dict.fromkeys(params.initiators))
 
 
-def wanted_views(params: Params, number: int, hosts: Optional[Sequence[str]] = None) -> set[ViewEntry]:
+def wanted_views(params: Params, number: int, hosts: Sequence[str] | None = None) -> set[ViewEntry]:
     """Return the views of a volume. `hosts` restricts them to some host groups, and never adds to the configuration."""
     groups = configured_host_groups(params)
     if hosts is not None:

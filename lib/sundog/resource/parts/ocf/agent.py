@@ -4,8 +4,9 @@ import os
 import posixpath
 import re
 import shlex
+from collections.abc import Mapping, Sequence
 from functools import partial
-from typing import Any, Mapping, Sequence
+from typing import Any
 
 from sundog import platforms
 from sundog.config.ocf_fields import OCF_ROOT

@@ -1,7 +1,8 @@
 """The exit codes of OCF resource agents, and the result of one action."""
 
+from collections.abc import Mapping
 from enum import IntEnum
-from typing import Mapping, NamedTuple, Optional
+from typing import NamedTuple
 
 from sundog.messages import msg
 
@@ -22,7 +23,7 @@ class OcfCode(IntEnum):
 
 
 #: Pacemaker's hard errors, and its fatal one: another try on this node cannot succeed. All other errors are soft.
-PERMANENT_ERRORS: Mapping[Optional[int], str] = {
+PERMANENT_ERRORS: Mapping[int | None, str] = {
     OcfCode.ERR_ARGS: msg("correct params, or create what they name on this node"),
     OcfCode.ERR_UNIMPLEMENTED: msg("use an agent that implements start, stop and monitor"),
     OcfCode.ERR_PERM: msg("check the permissions of the files that the agent uses"),
@@ -38,7 +39,7 @@ class ActionResult(NamedTuple):
 
     agent: str
     action: str
-    code: Optional[int]
+    code: int | None
     reason: str
     output: str
     timeout_s: float

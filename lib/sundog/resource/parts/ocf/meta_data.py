@@ -3,7 +3,8 @@
 import contextlib
 import os
 import re
-from typing import TYPE_CHECKING, Mapping, NamedTuple
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, NamedTuple
 
 from sundog.errors import ConfigProblem, SundogError
 from sundog.messages import msg

@@ -1,7 +1,8 @@
 """Compares the parameters of an ocf resource with its agent's meta-data. Pure."""
 
 import re
-from typing import Any, Iterator
+from collections.abc import Iterator
+from typing import Any
 
 from sundog.config.fields import quoted
 from sundog.config.host_review import ReviewFinding

@@ -6,7 +6,7 @@ agent and the paths in its parameters are on the host's own storage.
 
 import os
 import zlib
-from typing import Iterator, Mapping
+from collections.abc import Iterator, Mapping
 
 from sundog.config.host_review import ReviewFinding
 from sundog.config.validation_errors import ERROR, WARNING

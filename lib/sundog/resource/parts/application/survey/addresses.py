@@ -1,7 +1,7 @@
 """Checks that a server listens at the floating addresses of its group."""
 
 import ipaddress
-from typing import Iterator, Sequence
+from collections.abc import Iterator, Sequence
 
 from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive

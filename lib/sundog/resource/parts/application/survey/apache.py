@@ -2,7 +2,7 @@
 
 import posixpath
 import re
-from typing import Mapping, Optional
+from collections.abc import Mapping
 
 from sundog.resource.parts.application._configuration import (
     MAX_LINE_LENGTH,
@@ -46,7 +46,7 @@ _LOGS = ("errorlog", "customlog", "transferlog")
 class ApacheDirectives:
     """Collects the paths and addresses in the order in which the server reads them."""
 
-    def __init__(self, server: Application, variables: Mapping[str, str], user: Optional[ServerAccount] = None) -> None:
+    def __init__(self, server: Application, variables: Mapping[str, str], user: ServerAccount | None = None) -> None:
         self._reader = IncludeReader(server.shell, user)
         self._definitions: FactList[tuple[str, str]] = FactList(server.subject)  # limits the size of the variables
         self._variables = dict(variables)
@@ -101,7 +101,7 @@ class ApacheDirectives:
             self.paths.append(ServerPath(path, role if is_known else PathRole.OPTIONAL, file))
 
 
-def read_facts(server: Application, variables: Mapping[str, str], user: Optional[ServerAccount] = None) -> ServerFacts:
+def read_facts(server: Application, variables: Mapping[str, str], user: ServerAccount | None = None) -> ServerFacts:
     directives = ApacheDirectives(server, variables, user)
     directives.read(server.subject)
     return ServerFacts(directives.paths, directives.listeners)

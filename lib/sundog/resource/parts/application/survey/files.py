@@ -1,7 +1,8 @@
 """Reads a server's configuration files, and follows the links in its paths."""
 
 import posixpath
-from typing import Iterable, NamedTuple, Optional
+from collections.abc import Iterable
+from typing import NamedTuple
 
 from sundog.resource.parts.application._configuration import MAX_FACTS, read_matching, require_at_most
 from sundog.resource.parts.application.shell import SH, ServerAccount, ServerShell
@@ -50,7 +51,7 @@ def is_pattern(path: str) -> bool:
 class IncludeReader:
     """Reads the files of one configuration. Each is returned only once, so that a cycle of includes ends."""
 
-    def __init__(self, shell: ServerShell, user: Optional[ServerAccount] = None) -> None:
+    def __init__(self, shell: ServerShell, user: ServerAccount | None = None) -> None:
         self._shell = shell
         self._user = user
         self._length = 0

@@ -1,7 +1,8 @@
 """Turns the facts about a server into warnings, and into the record for its standbys."""
 
 import time
-from typing import Iterator, Mapping, NamedTuple, Optional, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from typing import NamedTuple
 
 from sundog.errors import SundogError
 from sundog.kinds import Problem
@@ -27,7 +28,7 @@ class ServerSurvey(NamedTuple):
     warning: str = ""
     record: Mapping[str, str] = {}  # entries of the group's resource identities
     has_timed_out: bool = False
-    unavailable: Optional[Unavailability] = None
+    unavailable: Unavailability | None = None
 
 
 class DeadlineShell(ServerShell):
@@ -37,7 +38,7 @@ class DeadlineShell(ServerShell):
         super().__init__(shell.host, shell.zone, timeout_s)
         self._deadline = time.monotonic() + timeout_s
 
-    def attempt(self, argv: Sequence[str], user: Optional[ServerAccount], timeout_s: float) -> CommandResult:
+    def attempt(self, argv: Sequence[str], user: ServerAccount | None, timeout_s: float) -> CommandResult:
         return super().attempt(argv, user, self._remaining_s())
 
     def global_zone(self) -> Host:

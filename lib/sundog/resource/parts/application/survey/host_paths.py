@@ -8,7 +8,8 @@ operator may have stopped the server there, and moved its files.
 import json
 import os
 import re
-from typing import Any, Collection, Iterator, Mapping, NamedTuple, Optional, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from typing import Any, NamedTuple
 
 from sundog.kinds import Problem, accept
 from sundog.messages import msg
@@ -118,7 +119,7 @@ def _parse_paths(record: Mapping[str, Any]) -> list[HostPath]:
     return [HostPath(*fields[:3]) for fields in record.get("paths", ())]
 
 
-def _is_same_everywhere(trace: Optional[PathTrace], data_links: Collection[str], storage: StorageMap) -> bool:
+def _is_same_everywhere(trace: PathTrace | None, data_links: Collection[str], storage: StorageMap) -> bool:
     """A local link may select another file on each host, unless it leads to the data."""
     if trace is None or not storage.is_movable(trace.target):
         return False

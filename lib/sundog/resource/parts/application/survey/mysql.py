@@ -2,7 +2,7 @@
 
 import posixpath
 import re
-from typing import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 
 from sundog.messages import msg
 from sundog.resource.parts.application._configuration import FactList

@@ -2,7 +2,7 @@
 
 import posixpath
 import re
-from typing import Iterator, Optional
+from collections.abc import Iterator
 
 from sundog.resource.parts.application._configuration import MAX_LINE_LENGTH, MAX_NESTING, FactList, require_at_most
 from sundog.resource.parts.application._inputs import NGINX_TOKEN
@@ -28,7 +28,7 @@ _TABLES = {"map", "geo", "types", "split_clients"}
 _MAX_WORDS = 32
 
 
-def read_facts(server: Application, user: Optional[ServerAccount] = None) -> ServerFacts:
+def read_facts(server: Application, user: ServerAccount | None = None) -> ServerFacts:
     directory = posixpath.dirname(server.subject)
     paths = FactList(server.subject, [ServerPath(server.subject, PathRole.START)])
     listeners: list[ServerListener] = FactList(server.subject)

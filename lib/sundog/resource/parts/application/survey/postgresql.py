@@ -2,7 +2,7 @@
 
 import posixpath
 import re
-from typing import Iterator, Optional
+from collections.abc import Iterator
 
 from sundog.messages import msg
 from sundog.resource.parts.application._configuration import MAX_FACTS, MAX_LINE_LENGTH, FactList, require_at_most
@@ -53,7 +53,7 @@ done
 class PostgreSQLSettings:
     """The settings in the files that have been read. The last value of each counts."""
 
-    def __init__(self, server: Application, user: Optional[ServerAccount] = None) -> None:
+    def __init__(self, server: Application, user: ServerAccount | None = None) -> None:
         self._reader = IncludeReader(server.shell, user)
         self.values: dict[str, str] = {}
         self.files: dict[str, str] = {}  # where each value is set

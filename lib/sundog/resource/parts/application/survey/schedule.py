@@ -1,7 +1,8 @@
 """Keeps each server's latest survey in the process that runs the health checks, and repeats it when it is due."""
 
 import time
-from typing import Mapping, NamedTuple, Optional
+from collections.abc import Mapping
+from typing import NamedTuple
 
 from sundog.resource.parts.application.server import Application, ServerSetup
 from sundog.resource.parts.application.survey.findings import ServerSurvey, survey_server
@@ -17,7 +18,7 @@ class SavedSurvey(NamedTuple):
     survey: ServerSurvey
     main_pid: int
     valid_until: float
-    first_timeout_at: Optional[float] = None  # since the last survey that ended in time
+    first_timeout_at: float | None = None  # since the last survey that ended in time
     access: str = ""
 
 

@@ -1,8 +1,8 @@
 """Tells on whose storage a path is. It reads only the mount table and the list of zones."""
 
 import posixpath
+from collections.abc import Sequence
 from enum import Enum, auto
-from typing import Sequence
 
 from sundog import platforms
 from sundog.resource.parts.group_surroundings import GroupSurroundings
