@@ -15,7 +15,7 @@ OTHER_PYTHONS = Path(__file__).parents[2] / ".cache/pythons"
 def find_lab_obstacle() -> str | None:
     """Return why no lab can run here, or None."""
     if Path(sys.prefix).resolve().parent == OTHER_PYTHONS.resolve():
-        return "lab hosts run the system's Python, not that of --python"
+        return "labs run only on the Python of .venv, not on that of --python"
     if os.geteuid() != 0:
         return "a lab needs root"
     system = subprocess.run([PACKAGES, "--check-system"], capture_output=True, text=True)

@@ -1,7 +1,7 @@
 """Generates the OpenAPI description of the web API from the tables of operations and reply types."""
 
 from collections.abc import Mapping
-from typing import Any, Optional
+from typing import Any
 
 from sundog.console._manual_search.route import MAX_QUERY_LENGTH
 from sundog.console.administration.issued_tokens import ACCESS_LEVELS
@@ -73,7 +73,7 @@ def build_description() -> Plain:
         "is too old to report it",
     }
     status = {
-        **build_schema(Optional[ClusterStatus]),
+        **build_schema(ClusterStatus | None),
         "description": "The last known status, as in `sundog status --json`",
     }
     return {
