@@ -77,7 +77,7 @@ def _decodings(text: str) -> Iterator[str]:
 
 def _from_base64(word: str) -> str:
     whole = word[:-1] if len(word) % 4 == 1 else word
-    return base64.urlsafe_b64decode(whole + "==").decode(errors="replace")
+    return base64.b64decode(whole.replace("-", "+").replace("_", "/") + "==").decode(errors="replace")
 
 
 def _from_hex(word: str) -> str:
