@@ -63,11 +63,11 @@ def lay_out(
         items += from_wheel(wheel)
     discard_outdated_byte_code(source, proto)
     table = read_facet_table(source)
-    links = facet_files(table.get("FACETS", ()))
+    links = facet_files(table["FACETS"])
     actions = write([*items, *links], proto)
     tags = sorted({compile_with(python, proto) for python in pythons})
     actions += [*byte_code(actions, tags, proto), *write([tags_file(tags)], proto)]
-    return [with_facets(action, table["find_facets"](dotted_name(action))) for action in actions] if table else actions
+    return [with_facets(action, table["find_facets"](dotted_name(action))) for action in actions]
 
 
 def measure_footprint(actions: Iterable[Action], proto: Path) -> tuple[int, int]:
@@ -78,9 +78,8 @@ def measure_footprint(actions: Iterable[Action], proto: Path) -> tuple[int, int]
 
 
 def read_facet_table(source: Source) -> dict[str, Any]:
-    """Return the names of sundog/_facets.py. The lab also lays out earlier releases, which have no such file."""
-    path = source.library / "sundog/_facets.py"
-    return runpy.run_path(str(path)) if path.exists() else {}
+    """Return the names of sundog/_facets.py."""
+    return runpy.run_path(str(source.library / "sundog/_facets.py"))
 
 
 def dotted_name(action: Action) -> str:

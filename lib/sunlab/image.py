@@ -301,22 +301,15 @@ def install_product(image: Path, python: str = sys.executable) -> None:
         except wheels["FetchError"] as error:
             raise ImageError(str(error)) from error
         source = layout.Source(PARTS, HERE.parent)
+        version = runpy.run_path(str(HERE.parent / "sundog/version.py"))["VERSION"]
+        release = layout.Release(version, "lab", time.strftime("%Y-%m-%d"))
         try:
-            if (PARTS / "pkg/layout.py").exists():
-                version = runpy.run_path(str(HERE.parent / "sundog/version.py"))["VERSION"]
-                release = layout.Release(version, "lab", time.strftime("%Y-%m-%d"))
-                actions = layout.lay_out(source, release, carried, [python], PROTO)
-            else:  # the tree of release 0.1.0, whose package had no byte code
-                libraries = [item for wheel in carried for item in layout.from_wheel(wheel)]
-                actions = layout.write([*layout.from_tree(source), *libraries], PROTO)
+            actions = layout.lay_out(source, release, carried, [python], PROTO)
         except FileNotFoundError as error:
             raise ImageError(f"{PACKAGE}: {error.filename} is not there; run pkg/generate") from error
-        manifests = [Manifest([Action(*action) for action in actions])]
-        if (PARTS / "pkg/clusterpro.p5m").exists():
-            commands = layout.lay_out_clusterpro(source, release, PROTO)
-            manifests.append(Manifest([Action(*action) for action in commands]))
-        if (PARTS / "pkg/state.p5m").exists():
-            manifests.append(Manifest.parse((PARTS / "pkg/state.p5m").read_text(encoding="utf-8")))
+        commands = layout.lay_out_clusterpro(source, release, PROTO)
+        manifests = [Manifest(Action(*action) for action in package) for package in (actions, commands)]
+        manifests.append(Manifest.parse((PARTS / "pkg/state.p5m").read_text(encoding="utf-8")))
         Installation(image).change(manifests, [], lambda payload: (PROTO / payload).read_bytes())
 
 

@@ -2,6 +2,7 @@
 
 import fcntl
 import os
+import subprocess
 import sys
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
@@ -23,6 +24,9 @@ LOCKED = 7
 #: These options are accepted and ignored. No package needs a reboot, and the lab has no licences to accept, catalogue
 #: to refresh or search index.
 IGNORED_OPTIONS = ("deny-new-be", "no-backup-be", "no-index")
+#: If a node has this program, pkg runs it after each phase, with "removal", "install" or "update". A test can so act
+#: in the seconds that the real pkg spends there. If the program fails, pkg fails.
+PHASE_HOOK = "/etc/sunlab-pkg-phase"
 
 
 @contextmanager
@@ -150,13 +154,22 @@ def _execute(
         return 0
     actuators = Actuators(installation.difference(install, remove))
     actuators.run_before()
-    salvaged = installation.change(install, remove, payload)
+    try:
+        salvaged = installation.change(install, remove, payload, _run_phase_hook)
+    except BaseException:
+        actuators.run_after_failure()
+        raise
     actuators.run_after()
     if salvaged:
         _print_unless_quiet(options, "The following unexpected or editable files and directories were salvaged:")
     for path, destination in salvaged:
         _print_unless_quiet(options, f"  {path} -> {destination}")
     return 0
+
+
+def _run_phase_hook(phase: str) -> None:
+    if os.path.exists(PHASE_HOOK) and subprocess.run([PHASE_HOOK, phase], check=False).returncode:
+        raise PkgError(f"sunlab: {PHASE_HOOK} has failed after the {phase} phase")
 
 
 def _print_unless_quiet(options: Options, text: str) -> None:

@@ -58,6 +58,9 @@ class Actuators:
         _svcadm("disable -s -t", self._suspended)
         _svcadm("disable -s", _find_enabled_targets(self._removed, "disable_fmri"))
 
+    def run_after_failure(self) -> None:
+        _svcadm("mark maintenance", self._suspended)
+
     def run_after(self) -> None:
         _svcadm("refresh", _find_enabled_targets(self._all, "refresh_fmri"))
         _svcadm("restart", _find_enabled_targets(self._all, "restart_fmri"))

@@ -68,19 +68,29 @@ class Installation:
         )
 
     def change(
-        self, install: Sequence[Manifest], remove: Sequence[str], payload: Callable[[str], bytes]
+        self,
+        install: Sequence[Manifest],
+        remove: Sequence[str],
+        payload: Callable[[str], bytes],
+        after_phase: Callable[[str], None] = lambda phase: None,
     ) -> list[tuple[str, Path]]:
-        """Install or replace some packages and remove others. Return each salvaged directory with its new location."""
+        """Install or replace some packages and remove others. Return each salvaged directory with its new location.
+
+        All removals come first, then the new actions, and then the changed ones (client/imageplan.py: execute).
+        """
         difference = self.difference(install, remove)
         for action in sorted(difference.removed, key=_rank, reverse=True):
             self._remove(action)
-        for action in sorted([*difference.added, *(new for _, new in difference.updated)], key=_rank):
-            self._install(action, payload)
         for name in remove:
             del self.packages[name]
         self.packages.update({manifest.fmri.name: manifest for manifest in install})
         self.facets = dict(self.planned_facets)
         salvaged = self._remove_unused_directories(difference.removed) if difference.removed else []
+        after_phase("removal")
+        for phase, actions in ("install", difference.added), ("update", [new for _, new in difference.updated]):
+            for action in sorted(actions, key=_rank):
+                self._install(action, payload)
+            after_phase(phase)
         (self.folder / "installed").mkdir(parents=True, exist_ok=True)
         for name in remove:
             (self.folder / "installed" / quote(name, safe="")).unlink()

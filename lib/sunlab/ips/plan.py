@@ -101,7 +101,7 @@ class Planner:
                     f"No matching version of {fmri.name} can be installed:\n  Reject:  {fmri}\n"
                     f"  Reason:  Newer version {installed.fmri} is already installed"
                 )
-            self._choose(fmri)
+            self._choose_allowed(pattern, fmri)
 
     def update(self, pattern: str) -> None:
         """Plan an update. Only a pattern with a version can select an earlier one."""
@@ -113,7 +113,36 @@ class Planner:
             candidates = find_newest([*self.sources, fmri], f"/{fmri.name}@{version}")
             if not candidates:
                 raise PkgError(f"The following pattern(s) did not match any allowable packages:\n\t{pattern}")
-            self._choose(candidates[0])
+            self._choose_allowed(pattern, candidates[0])
+
+    def _choose_allowed(self, pattern: str, newest: Fmri) -> None:
+        """Choose the newest version that matches and whose origin dependencies are met, which may be the installed one.
+
+        The solver drops the other versions without a word, unless none is left (client/pkg_solver.py).
+        """
+        installed = self.installation.packages.get(newest.name)
+        version = pattern.partition("@")[2]
+        known = {*self.sources, *([installed.fmri] if installed else [])}
+        matching = [newest] if version == "latest" else [f for f in known if f.matches(f"/{newest.name}@{version}")]
+        for fmri in sorted(matching, key=lambda fmri: fmri.order, reverse=True):
+            if (installed and installed.fmri == fmri) or not self._find_unmet_origin(fmri):
+                self._choose(fmri)
+                return
+        raise PkgError(
+            f"No matching version of {newest.name} can be installed:\n  Reject:  {newest}\n"
+            "  Reason:  Installed version in image being upgraded is too old for origin dependency "
+            f"{self._find_unmet_origin(newest)}"
+        )
+
+    def _find_unmet_origin(self, fmri: Fmri) -> str:
+        """Return an origin dependency of which an earlier version is installed. One that is not installed is met."""
+        for dependency in self.sources[fmri].manifest(fmri).actions_of_type("depend"):
+            needed = Fmri.parse(dependency.get("fmri"))
+            installed = self.installation.packages.get(needed.name)
+            is_checked = dependency.get("type") == "origin" and needed.version
+            if is_checked and installed and installed.fmri.order < needed.order:
+                return f"{needed.name}@{needed.version}"
+        return ""
 
     def _choose(self, fmri: Fmri) -> None:
         installed = self.installation.packages.get(fmri.name)
@@ -121,6 +150,8 @@ class Planner:
             return
         manifest = self.chosen[fmri.name] = self.sources[fmri].manifest(fmri)
         for dependency in manifest.actions_of_type("depend"):
+            if dependency.get("type") == "origin":
+                continue
             if dependency.get("type") not in ("require", "require-any"):
                 raise PkgError(f"sunlab: dependencies of type {dependency.get('type')} are not modelled in this lab")
             names = [Fmri.parse(value).name for value in dependency.values("fmri")]
@@ -133,7 +164,7 @@ class Planner:
                     f"  Reason:  No version for '{dependency.get('type')}' dependency on "
                     f"{', '.join(names)} can be found"
                 )
-            self._choose(candidates[0])
+            self._choose_allowed(candidates[0].name, candidates[0])
 
     def payload(self, digest: str) -> bytes:
         for manifest in self.chosen.values():
