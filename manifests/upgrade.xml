@@ -1,6 +1,7 @@
 <?xml version="1.0"?>
 <!DOCTYPE service_bundle SYSTEM "/usr/share/lib/xml/dtd/service_bundle.dtd.1">
-<!-- Finishes an upgrade of the package: compiles missing byte code while the old daemons run, then restarts them. -->
+<!-- pkg disables this service during an upgrade, which suspends the node's groups. Its start then compiles missing byte
+     code while the old daemons run, restarts them, and resumes the groups. -->
 <service_bundle type='manifest' name='sundog:upgrade'>
 <service name='system/sundog/upgrade' type='service' version='1'>
 	<create_default_instance enabled='true'/>

@@ -25,6 +25,8 @@ NEED_METADATA = {"pg8000", "scramp"}
 LICENCE_IN_HEADER = {"pyserial": "serial/__init__.py"}
 #: The upgrade service compiles missing byte code, then restarts the daemons. No group moves.
 RESTART = (("restart_fmri", "svc:/system/sundog/upgrade:default"),)
+#: pkg disables that service before it changes a file, which suspends the node's groups, and enables it afterwards.
+SUSPEND = (("suspend_fmri", "svc:/system/sundog/upgrade:default"),)
 _CONSOLE = "svc:/system/sundog/console:default"
 #: For any other facet, the upgrade service only compiles. A restart would take a driver from a running daemon.
 FACET_ACTUATORS = {
@@ -137,9 +139,9 @@ def stamped(items: Iterable[Item], version: str) -> Iterator[Item]:
 
 
 def release_file(release: Release) -> Item:
-    """Return a file that differs in every build, so that pkg restarts the upgrade service at each upgrade."""
+    """Return a file that differs in every build, so that pkg stops and starts the upgrade service at each upgrade."""
     action = file_action("usr/lib/sundog/release")
-    return action._replace(pairs=action.pairs + RESTART), f"{release.version} {release.commit}\n".encode()
+    return action._replace(pairs=action.pairs + SUSPEND + RESTART), f"{release.version} {release.commit}\n".encode()
 
 
 def tags_file(tags: Sequence[str]) -> Item:

@@ -21,6 +21,8 @@ MONITORD = f"""{_ERRORS} {_MOUNTS} .solaris._contract_status .solaris.smf .solar
     ipaddress shlex"""
 ALERTD = f"{_ERRORS} .codes.remedies encodings.idna"
 REPLICAD = f"{_ERRORS} {_MOUNTS}"
+#: `sundog upgrade` replaces its own files.
+UPGRADE = _ERRORS
 
 _APPLICATION = """.core.group.readiness .linux.system_mounts .monitor.parts.background_command
     .resource.parts.application._identity .resource.parts.application.discovery .resource.parts.application.health

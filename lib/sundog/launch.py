@@ -1,11 +1,29 @@
 """Runs a module like `python -m`, but never from the current directory: python -I launch.py -m MODULE [ARGUMENT…].
 
 It finds the library beside this file. runpy is not used, because its imports take as long as the start of Python.
+
+A process that outlives an upgrade, such as the follower of an application, may run this file with the Python of an
+earlier release. The file must therefore keep its path, and compile on Python 3.9.
 """
 
 import gc
 import sys
 from os.path import abspath, dirname
+
+PACKAGED_LIBRARY = "/usr/lib/sundog/lib"
+#: Runs a module of the IPS package, with a Python that suits the installed release.
+PACKAGED_PYTHON = "/usr/lib/sundog/python"
+
+
+def restart_with_supported_python() -> None:
+    """Only the interpreter's path is asked for: in the middle of an upgrade, that script may still choose this one."""
+    import os
+
+    with os.popen(f"{PACKAGED_PYTHON} --best") as answer:
+        python = answer.read().strip()
+    if not python:
+        sys.exit("sundog: Python 3.13 or later is needed")
+    os.execv(python, [python, "-IS" if sys.flags.no_site else "-I", *sys.argv])
 
 
 def run(name: str) -> None:
@@ -24,8 +42,10 @@ def run(name: str) -> None:
 if __name__ == "__main__":
     if len(sys.argv) < 3 or sys.argv[1] != "-m":
         sys.exit("usage: python [-S] -m MODULE [ARGUMENT…]")
+    if sys.version_info < (3, 13):  # noqa: UP036
+        restart_with_supported_python()
     sys.path.insert(0, dirname(dirname(abspath(__file__))))
-    if sys.path[0] == "/usr/lib/sundog/lib":
+    if sys.path[0] == PACKAGED_LIBRARY:
         sys.dont_write_bytecode = True  # only bytecode.py writes there
     module = sys.argv[2]
     del sys.argv[1:3]

@@ -21,8 +21,6 @@ from lab.replica_site import replica_lab
 from lab.site import COORDINATOR, Site, layout
 from source_tree import TOP
 from sunlab.lab import Lab
-from sunlab.platform import UNDOCUMENTED_DUMP_FILE
-from sunlab.smf.configd import incomplete_instances
 
 NODES = ("n1", "n2")
 NET = 97
@@ -61,9 +59,7 @@ def read_files(root: Path, *directories: str) -> dict[str, bytes]:
 
 def record_host(folder: Path) -> dict[str, bytes]:
     quorum = f"quorum: {{holders: {{disk1: {{type: disk, device: /dev/rdsk/{DISK}}}}}}}"
-    # The builds of 0.1.0 work on no other of the lab's hosts.
-    files = {incomplete_instances.FILE: incomplete_instances.PLAIN, UNDOCUMENTED_DUMP_FILE: "accept"}
-    options = {"disks": {DISK: {"size": "8M"}}, "timeout_s": 10, "platform": "solaris11.4", "files": files}
+    options = {"disks": {DISK: {"size": "8M"}}, "timeout_s": 10, "platform": "solaris11.4"}
     with Lab.up(layout(folder, "stored", NET, NODES, quorum, **options)) as lab:
         site = Site(lab, NODES)
         for node in NODES:

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 import click
 from click.core import ParameterSource
 
-from sundog import platforms, runtime
+from sundog import _incident_imports, platforms, runtime
 from sundog.cli.parts import _patching, completion
 from sundog.cli.parts._option_conflicts import refuse_beside
 from sundog.cli.parts._outage_option import outage_option
@@ -21,8 +21,10 @@ from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut, j
 from sundog.cli.parts.maintenance import parse_duration_option
 from sundog.cli.parts.timeout_multiplier import FACTOR, find_multiplier, set_multiplier, timeouts_of
 from sundog.control.client import NoDaemon, Refused
+from sundog.core.ledger import formats
+from sundog.language.translation import translate
 from sundog.messages import join, msg, strerror
-from sundog.procedures._upgrade_conditions import find_upgrade_blockers
+from sundog.procedures._upgrade_conditions import find_upgrade_blockers, list_suspended_for_upgrade
 
 if TYPE_CHECKING:
     from sundog.control.replies.status import ClusterStatus
@@ -187,6 +189,7 @@ def _upgrade_package(
     first = session.control.status()
     order = list(dict.fromkeys(nodes)) or upgrade_order(first)
     _require_ready(first, order)
+    _require_current_format(session)
     calls = {node: [*_remote_command(via, node, first["node"]), line] for node in order}
     plan = join(
         "\n",
@@ -201,6 +204,7 @@ def _upgrade_package(
             plan, {"ok": True, "plan": [{"node": node, "command": call} for node, call in calls.items()]}
         )
         return
+    _load_late_imports()
     print_progress(session, plan)
     done: list[dict[str, Any]] = []
     session.facts["hosts"] = done
@@ -247,6 +251,23 @@ def _require_ready(status: ClusterStatus, order: Sequence[str]) -> None:
             msg("nothing is upgraded: {problems}", problems=join("; ", problems)),
             msg("see 'sundog status', and try again when the cluster is healthy"),
         )
+
+
+def _require_current_format(session: Session) -> None:
+    """A new coordinator would not join a cluster that an older or absent node keeps on an earlier format."""
+    found = session.control.quorum()["format"]
+    if found < formats.OLDEST:
+        raise Failed(
+            msg("nothing is upgraded: the cluster still uses format {format}", format=found),
+            msg("upgrade to 0.7.0, or remove, the nodes that 'sundog log --code FORMAT-WAITS' names"),
+        )
+
+
+def _load_late_imports() -> None:
+    """Load all that the command may still need, because the upgrade of this node replaces the command's own files."""
+    _incident_imports.load(_incident_imports.UPGRADE)
+    platforms.current().load_parts(("commands",))
+    translate(msg("waiting for the coordinator"))  # reads the catalogues
 
 
 def _remote_command(via: Sequence[str], node: str, here: str) -> list[str]:
@@ -347,6 +368,8 @@ def _wait_until_healthy(
             problems = find_upgrade_blockers(status, before) + (
                 [msg("no new coordinator has joined from {node}", node=node)] if run == old else []
             )
+            if suspended := list_suspended_for_upgrade(status, node):
+                problems.append(msg("{groups}: still suspended for the upgrade", groups=", ".join(suspended)))
         except NoDaemon as error:
             problems = [error.what]
         if problems or run != last:

@@ -43,6 +43,16 @@ def find_upgrade_blockers(status: ClusterStatus, before: ClusterStatus | None = 
     return blockers
 
 
+def describe_upgrade(node: str) -> str:
+    """Return the reason of the suspensions for a node's upgrade. The next release finds them by it, so it is fixed."""
+    return f"upgrade of Sundog on {node}"
+
+
+def list_suspended_for_upgrade(status: ClusterStatus, node: str) -> list[str]:
+    entries = status.get("maintenance", ())
+    return [entry["scope"]["group"] for entry in entries if entry["reason"] == describe_upgrade(node)]
+
+
 def find_patch_blockers(status: ClusterStatus, baseline: Mapping[str, int]) -> list[str]:
     """Return the reasons why a patch run may not go on. `baseline` is a result of `rank_troubled_services`."""
     groups = status["groups"].items()

@@ -3,7 +3,6 @@
 import json
 import re
 from collections.abc import Iterator
-from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
@@ -11,10 +10,7 @@ import pytest
 import yaml
 
 from lab.example_hosts import describe_host, describe_lab, install_cluster
-from lab.released_package import installing_release
 from lab.site import Site
-from lab.tasks.test_upgrade import FOURTH, RESTARTED, has_new_coordinator, replace_package
-from sunlab import image
 from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(900)]
@@ -233,47 +229,3 @@ def test_volumes_keep_their_luns_through_changes_a_switchover_and_a_failover(sit
     site.target["volumes"].append("tank/b")
     assert "status 0" in site.apply("n1")
     site.until_luns("n1", LISTED, {**listed, 1: "tank/b"})
-
-
-@pytest.fixture
-def old_site(tmp_path: Path) -> Iterator[StorageSite]:
-    """Yield hosts with the package of 0.3.0."""
-    with ExitStack() as stack:
-        with installing_release(FOURTH, tmp_path):
-            lab = stack.enter_context(Lab.up(write_lab(tmp_path)))
-        yield StorageSite(lab)
-
-
-def upgrade(site: StorageSite, node: str, package: Path) -> None:
-    pid = site.pid(node)
-    replace_package(site, node, package)
-    site.sh(node, f"svcadm restart {RESTARTED}")
-    site.until(f"{node} is back", lambda: has_new_coordinator(site, node, pid))
-
-
-@pytest.mark.parametrize("moves_while_mixed", [False, True])
-def test_target_of_the_previous_release_keeps_its_luns_when_the_first_change_removes_a_volume(
-    old_site: StorageSite, tmp_path: Path, moves_while_mixed: bool
-) -> None:
-    site = old_site
-    package = tmp_path / "package"
-    image.install_product(package)
-    site.begin(["tank/a", "tank/b", "tank/c"])
-    luns = {0: "tank/a", 1: "tank/b", 2: "tank/c"}
-    assert site.luns("n1", LISTED) == luns
-    upgrade(site, "n2", package)
-    site.target["volumes"] = ["tank/a", "tank/c"]
-    assert "cannot change while a node may run an earlier version" in site.apply("n2")
-    for away, to in (NODES, NODES[::-1]) if moves_while_mixed else ():
-        site.move(away, to)
-        assert site.luns(to, LISTED) == luns
-
-    runs = site.method_runs("n1")
-    upgrade(site, "n1", package)
-    site.until("the change is accepted", lambda: "status 0" in site.apply("n1"))
-    del luns[1]
-    site.until_luns("n1", LISTED, luns)
-    assert site.method_runs("n1") == runs
-    site.lab.kill("n1")
-    site.until_owner("n2", "n2")
-    assert site.luns("n2", LISTED) == luns

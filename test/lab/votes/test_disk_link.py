@@ -1,18 +1,12 @@
 """Hosts that have only their quorum disk. test/unit/scenarios/availability/test_disk_link.py has the other cases."""
 
 import time
-from collections.abc import Iterator
-from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
 
 import pytest
 
-from lab.released_package import installing_release
 from lab.site import Site, layout
-from lab.tasks.test_upgrade import RESTARTED, SIXTH, has_new_coordinator, replace_package
-from sundog.core.ledger import formats
-from sunlab import image
 from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(600)]
@@ -64,29 +58,3 @@ def test_three_hosts_keep_their_groups_while_the_switches_reboot(tmp_path: Path)
     nodes = ("n1", "n2", "n3")
     with Lab.up(write_lab_files(tmp_path, nodes)) as lab:
         check_switches_reboot_unnoticed(start(lab, nodes), nodes)
-
-
-@pytest.fixture
-def old_pair(tmp_path: Path) -> Iterator[Site]:
-    """Yield two hosts that run version 0.5.0."""
-    with ExitStack() as stack:
-        with installing_release(SIXTH, tmp_path):
-            lab = stack.enter_context(Lab.up(write_lab_files(tmp_path, ("n1", "n2"))))
-        yield start(lab, ("n1", "n2"))
-
-
-def test_pair_passes_a_split_with_mixed_releases_and_then_on_the_same_disk(old_pair: Site, tmp_path: Path) -> None:
-    site = old_pair
-    package = tmp_path / "package"
-    image.install_product(package)
-    for node, ledger_format in ("n2", formats.SIXTH), ("n1", formats.NEWEST):
-        pid = site.pid(node)
-        replace_package(site, node, package)
-        site.sh(node, f"svcadm restart {RESTARTED}")
-        site.until(f"{node} is back", partial(has_new_coordinator, site, node, pid), 60)
-        site.until("the format is agreed", partial(has_format, site, ledger_format), 60)
-        check_switches_reboot_unnoticed(site, ("n1", "n2"))
-
-
-def has_format(site: Site, ledger_format: int) -> bool:
-    return all(site.control(node).quorum()["format"] == ledger_format for node in ("n1", "n2"))

@@ -3,6 +3,9 @@
 A node resets itself if its coordinator and failfast are not back before its lease expires. A lease of 2 s is about
 twice as long as a restart on an idle host, so a timeout multiplier is set for the restart. The daemons are restarted
 even if that fails, because they must not keep running with the files of another release.
+
+A new coordinator gets no lease in a cluster that still uses a format before `formats.OLDEST`, so a restart would reset
+a host that runs a group. The old coordinator then leaves as at a shutdown, and the new one waits without groups.
 """
 
 from __future__ import annotations
@@ -15,6 +18,7 @@ from typing import TYPE_CHECKING
 from sundog import polling, runtime
 from sundog.cli.parts.command_context import Session
 from sundog.cli.parts.timeout_multiplier import find_multiplier, set_multiplier, timeouts_of
+from sundog.core.ledger import formats
 from sundog.core.ledger.timeouts import MAX_MULTIPLIER
 from sundog.errors import SundogError
 from sundog.solaris import smf
@@ -30,15 +34,45 @@ SERVICES = ("coordinator", "failfast", "monitor", "replication", "witness", "con
 LEASE_S = 10
 #: The multiplier expires after this time, for example if the new coordinator does not start.
 MULTIPLIER_DURATION_S = 60
+_COORDINATOR = "svc:/system/sundog/coordinator:default"
 _SVCADM_S = 300.0
+#: The wait for a coordinator that moves its groups away. The service's start method has 1800 s.
+_LEAVE_S = 1200.0
 _EXIT_TIMEOUT_S = 30.0
 _POLL_S = 0.1
+
+
+def finish_upgrade(session: Session) -> None:
+    if _has_outdated_format(session):
+        leave_and_restart_daemons()
+    else:
+        restart_with_long_leases(session, restart_daemons)
+
+
+def _has_outdated_format(session: Session) -> bool:
+    try:
+        return session.control.quorum()["format"] < formats.OLDEST
+    except SundogError:
+        return False
+
+
+def leave_and_restart_daemons() -> None:
+    log(
+        "sundog-upgrade: this node leaves the cluster, and joins again when the nodes that "
+        "'sundog log --code FORMAT-WAITS' names run 0.7.0 or are removed"
+    )
+    result = run(["/usr/sbin/svcadm", "disable", "-s", "-t", _COORDINATOR], timeout_s=_LEAVE_S)
+    if not result.ok:
+        log(f"sundog-upgrade: the coordinator has not ended: {result.said}; when it has, reboot this host")
+        return
+    restart_daemons()
+    run(["/usr/sbin/svcadm", "enable", "-t", _COORDINATOR], timeout_s=_SVCADM_S)
 
 
 def restart_daemons() -> None:
     """Ask SMF for the restarts. svcadm leaves a disabled service alone.
 
-    Failfast follows once the old coordinator has ended, because earlier releases log its restart as an error.
+    Failfast follows once the old coordinator has ended, which would otherwise lose its connection to failfast.
     """
     old_pid = _read_coordinator_pid()
     for name in SERVICES:
@@ -52,7 +86,7 @@ def restart_daemons() -> None:
 def _read_coordinator_pid() -> str:
     """Return the process ID of the coordinator, or "" if none is known to run."""
     with suppress(SundogError):
-        for found in smf.read_restarter_properties(run, ["svc:/system/sundog/coordinator:default"]).values():
+        for found in smf.read_restarter_properties(run, [_COORDINATOR]).values():
             if found.state == smf.ONLINE:
                 return found.start_pid
     return ""
@@ -118,4 +152,4 @@ def _wait_for(session: Session, condition: Callable[[ClusterStatus], bool], with
 
 
 if __name__ == "__main__":
-    restart_with_long_leases(Session(), restart_daemons)
+    finish_upgrade(Session())

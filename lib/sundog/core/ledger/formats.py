@@ -28,6 +28,8 @@ SEVENTH = 7
 EIGHTH = 8
 NINTH = 9
 NEWEST = NINTH
+#: The format of the previous release. Earlier ones are still read, but no node acts on them (core/vote/format_gate.py).
+OLDEST = EIGHTH
 #: Metadata for dataclasses.field that names the format which added the field. A field without it belongs to format 1.
 IN_SECOND: Mapping[str, int] = {"format": SECOND}
 IN_THIRD: Mapping[str, int] = {"format": THIRD}

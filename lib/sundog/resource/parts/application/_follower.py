@@ -6,6 +6,9 @@ process to exit. After a clean exit, this follower waits for a successor, and th
 
 Stops and health checks find a server by its processes (processes.py), and do not depend on the follower.
 
+A follower outlives upgrades, and runs this module of whichever release is installed when its server exits. The module's
+path and its arguments must therefore stay as they are.
+
 Usage: python launch.py -m sundog.resource.parts.application._follower PID TYPE NAME=VALUE…
 """
 
@@ -13,8 +16,7 @@ import contextlib
 import os
 import sys
 
-import sundog
-from sundog import polling
+from sundog import launch, polling
 from sundog.errors import SundogError
 from sundog.method_args import build_params, encode_value, format_param, parse_args
 from sundog.resource.parts import _followers
@@ -32,7 +34,9 @@ from sundog.system.log import log
 SUCCESSOR_WAIT_S = 5.0
 _POLL_INTERVAL_S = 0.2
 _PYTHON = (sys.executable, "-I", "-S")
-_LAUNCHER = os.path.join(os.path.dirname(os.path.abspath(sundog.__file__)), "launch.py")
+_LAUNCHER = os.path.abspath(launch.__file__)
+#: The package's own entry still works when this Python has been uninstalled.
+_RUN_MODULE = (launch.PACKAGED_PYTHON, "-S") if _LAUNCHER.startswith(launch.PACKAGED_LIBRARY) else (*_PYTHON, _LAUNCHER)
 _MODULE = "sundog.resource.parts.application._follower"
 #: Takes a pid, and the command to run after its exit. It runs as long as the server, so it loads nothing of Sundog.
 _AWAIT_EXIT = """import os, sys, time
@@ -55,7 +59,7 @@ def start_follower(server: Application, main_pid: int) -> None:
 
 def _build_command(server: Application, main_pid: int) -> list[str]:
     values = (f"{name}={encode_value(format_param(value))}" for name, value in server.params._asdict().items())
-    after_exit = [*_PYTHON, _LAUNCHER, "-m", _MODULE, str(main_pid), server.TYPE, *values]
+    after_exit = [*_RUN_MODULE, "-m", _MODULE, str(main_pid), server.TYPE, *values]
     return [*_PYTHON, "-c", _AWAIT_EXIT, str(main_pid), *after_exit]
 
 

@@ -1,0 +1,75 @@
+"""Suspends this node's groups while pkg(1) replaces Sundog's files. svc:/system/sundog/upgrade runs it.
+
+pkg removes files, installs new ones, and then updates the changed ones. A start or stop method can fail until it has
+finished, so a restart in place would become a failover. pkg disables that service before the first change, and enables
+it after the last. The groups still fail over if the node is lost.
+
+Usage: python -m sundog.cli.parts.package_suspension suspend|resume
+
+`suspend` exits with 1 if there is nothing to resume.
+"""
+
+import sys
+from contextlib import suppress
+
+from sundog import platforms, polling, runtime
+from sundog.control.client import Control, Refused
+from sundog.errors import SundogError
+from sundog.procedures._upgrade_conditions import describe_upgrade, list_suspended_for_upgrade
+from sundog.system.log import log
+from sundog.system.run import run
+
+#: The suspensions expire after this time, for example if pkg has failed.
+DURATION_S = 1800
+#: The limit for either step. With one more request, it is below the timeout of the service's stop method.
+_WITHIN_S = 120.0
+_POLL_S = 0.2
+
+
+def suspend_groups(control: Control) -> bool:
+    """Suspend each group that this node owns, and return whether there is any. A refusal does not stop the upgrade."""
+    status = control.running()
+    if status is None:
+        return False
+    node = status["node"]
+    owned = [name for name, group in status["groups"].items() if group["owner"] == node and group["state"] != "offline"]
+    deadline = runtime.current().monotonic() + _WITHIN_S
+    for name in owned:
+        if runtime.current().monotonic() > deadline:
+            log(f"sundog-upgrade: there is no time left to suspend {name} and the groups after it")
+            break
+        try:
+            control.maintain("suspend", group=name, reason=describe_upgrade(node), for_s=DURATION_S, fail_over=True)
+        except SundogError as error:
+            log(f"sundog-upgrade: {name} is not suspended: {error.what}")
+    return bool(owned)
+
+
+def resume_groups(control: Control) -> None:
+    """End the suspensions of this node's upgrade, and no others, as soon as the coordinator has joined."""
+    for _ in polling.attempts(_WITHIN_S, _POLL_S):
+        with suppress(SundogError):
+            status = control.status()
+            groups = list_suspended_for_upgrade(status, status["node"])
+            if status["leader"] and not groups:
+                return
+            for name in groups:
+                with suppress(Refused):
+                    control.maintain("resume", group=name, which="reason", reason=describe_upgrade(status["node"]))
+    log("sundog-upgrade: the groups may stay suspended until that expires; see 'sundog status'")
+
+
+def main(action: str) -> int:
+    try:
+        if action == "resume":
+            resume_groups(Control())
+            return 0
+        # A shutdown disables the service in the same way as pkg, and must move the groups.
+        return 0 if not platforms.current().host_control.is_shutting_down(run) and suspend_groups(Control()) else 1
+    except SundogError as error:
+        log(f"sundog-upgrade: no group is suspended: {error.what}")
+        return 1
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1]))
