@@ -4,6 +4,7 @@ import fcntl
 import os
 import subprocess
 import sys
+import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from fnmatch import fnmatchcase
@@ -35,14 +36,20 @@ def _lock_image() -> Iterator[Installation]:
     if os.geteuid() != 0:
         raise PkgError("Could not operate on /var/pkg/lock because of insufficient permissions.")
     os.makedirs("/var/pkg", exist_ok=True)
-    with open("/var/pkg/lock", "w", encoding="ascii") as lock:
+    with open("/var/pkg/lock", "a", encoding="ascii") as lock:
         try:
             fcntl.lockf(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except OSError:
             raise PkgError(
                 "The image cannot be modified as it is currently in use by another package client.", LOCKED
             ) from None
-        yield Installation()
+        lock.truncate(0)  # the holder names itself, as in pkg5's lockfile.py
+        lock.write(f"{os.getpid()}\npkg\n{os.uname().nodename}\n{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime())}\n")
+        lock.flush()
+        try:
+            yield Installation()
+        finally:
+            lock.truncate(0)
 
 
 def install_or_update(is_update: bool, argv: list[str]) -> int:

@@ -14,8 +14,8 @@ from pathlib import Path
 import pg8000.native
 import pytest
 
-from lab import witness_site
-from lab.released_package import PREDECESSOR, add_current_python, installing_release, offer_package
+from lab import manual, witness_site
+from lab.released_package import PREDECESSOR, REPOSITORY, add_current_python, installing_release, offer_package
 from lab.replica_site import SHARED_DISK, ReplicaSite, replica_lab
 from lab.tasks.test_upgrade import INSTALL, has_format, has_joined_with
 from sundog.core.ledger import formats
@@ -239,17 +239,18 @@ def test_upgrade_command_interrupts_nothing_and_the_next_upgrade_suspends_recove
     site.sh("n1", "rm -f /var/tmp/alerts && sundog alert test file && test -s /var/tmp/alerts")
 
 
-def test_database_that_dies_in_a_suspended_upgrade_by_hand_restarts_in_place(site: ReplicaSite) -> None:
-    before = describe_groups(site, "shop", "web", "job")
+def test_database_that_dies_on_the_recommended_route_serves_again_and_costs_no_host(site: ReplicaSite) -> None:
+    begin, *on_each_node, end = manual.commands("The safe route", manual.DOCS / "upgrade.md")
+    before = describe_groups(site, "web", "job")
     with Writer(site).writing() as writer:
-        site.run("n1", "suspend --for 1h --reason upgrade --fail-over")
+        site.sh("n1", begin)
         pause_between_phases(site, "n1", KILL_DATABASE)
         for node in reversed(NODES):
-            install(site, node)
+            script = "\n".join(on_each_node).replace("/path/to/sundog-NEWER.p5p", REPOSITORY)
+            site.lab.exec(node, ["/bin/sh", "-ec", script], timeout=300)
             await_upgrade(site, node)
-        assert writer.errors
-        site.run("n1", "resume --reason upgrade")
+            assert bool(writer.errors) == (node == "n1")
+        site.sh("n1", end)
         writer.await_write()
         await_service(site)
-        assert (writer.list_lost(), describe_groups(site, "shop", "web", "job")) == (set(), before)
-    site.until_in_step("n1")
+        assert (writer.list_lost(), describe_groups(site, "web", "job")) == (set(), before)

@@ -1,8 +1,8 @@
 """Suspends this node's groups while pkg(1) replaces Sundog's files. svc:/system/sundog/upgrade runs it.
 
-pkg removes files, installs new ones, and then updates the changed ones. A start or stop method can fail until it has
-finished, so a restart in place would become a failover. pkg disables that service before the first change, and enables
-it after the last. The groups still fail over if the node is lost.
+pkg removes files, installs new ones, and then updates the changed ones. Until it has finished, no method can run
+(smf/sundog-resource makes them wait), and a health check may fail for lack of a module. pkg disables that service
+before the first change, and enables it after the last. The groups still fail over if the node is lost.
 
 Usage: python -m sundog.cli.parts.package_suspension suspend|resume
 
