@@ -4,14 +4,15 @@ import json
 import re
 import subprocess
 import sys
-from pathlib import Path
 
 import pytest
 
 from lab.linux.hosts import BOOT_S, LinuxSite, describe_lab, linux_hosts
+from lab.released_package import PREDECESSOR
 from lab.single_host import DOCS
 from lab.site import Site
-from source_tree import copy_files
+from source_tree import copy_files, extract_release
+from sundog.version import VERSION
 from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(600)]
@@ -64,18 +65,42 @@ def wheels(tmp_path):
     return tmp_path / "wheels"
 
 
-def test_pip_installs_upgrades_and_removes_sundog_as_the_manual_says(wheels):
-    files = {f"/srv/wheels/{wheel.name}": {"from": str(wheel)} for wheel in wheels.iterdir()}
-    (package,) = (path for path in files if Path(path).name.startswith("sundog-"))
+def describe_files(wheels):
+    return {f"/srv/wheels/{wheel.name}": {"from": str(wheel)} for wheel in wheels.iterdir()}
 
-    def follow(heading, page="install-linux.md"):
-        # The host has no network. Byte code for all libraries would take most of the test's time.
-        settings = "export PIP_CONFIG_FILE=/dev/null PIP_NO_INDEX=1 PIP_FIND_LINKS=/srv/wheels PIP_COMPILE=0"
-        return succeed(site, f"{settings}\n{blocks(page, heading)[0].replace('/path/to/checkout', package)}")
 
-    with linux_hosts("pip", files=files) as site:
+def follow_manual(site, heading, page="install-linux.md", version=VERSION):
+    # The host has no network. Byte code for all libraries would take most of the test's time.
+    settings = "export PIP_CONFIG_FILE=/dev/null PIP_NO_INDEX=1 PIP_FIND_LINKS=/srv/wheels PIP_COMPILE=0"
+    script = blocks(page, heading)[0].replace("/path/to/checkout", f"/srv/wheels/sundog-{version}-*.whl")
+    return succeed(site, f"{settings}\n{script}")
+
+
+def test_pip_upgrades_the_last_release_while_its_server_runs(wheels, tmp_path):
+    release = extract_release(tmp_path / "released", PREDECESSOR, ":!test")
+    subprocess.run([sys.executable, "-m", "pip", "wheel", "-q", "-w", wheels, release], check=True)
+    with linux_hosts("pipold", files=describe_files(wheels)) as site:
         succeed(site, "rm -rf /opt/sundog /usr/local/bin/sundog")
-        assert "Sundog runs on this host in single mode, as web1" in follow("Install on Linux")
+        follow_manual(site, "Install on Linux", version="0.7.0")
+        configuration, commands = blocks("single.md", "Single mode on Linux")
+        site.put("web1", "/root/single.yaml", configuration)
+        succeed(site, f"cd /root\n{commands}")
+        until_serving(site)
+        server, *daemons = pids(site, "nginx", *DAEMONS)
+        follow_manual(site, "Upgrade on Linux", "upgrade.md")
+        until_serving(site)
+        status = site.status("web1")
+        assert (status["nodes"]["web1"]["version"], status["maintenance"]) == (VERSION, [])
+        assert not {0, *daemons} & set(pids(site, *DAEMONS))
+        assert pids(site, "nginx") == [server]
+        succeed(site, "sundog group restart web")
+        assert pids(site, "nginx") not in ([0], [server])
+
+
+def test_pip_installs_upgrades_and_removes_sundog_as_the_manual_says(wheels):
+    with linux_hosts("pip", files=describe_files(wheels)) as site:
+        succeed(site, "rm -rf /opt/sundog /usr/local/bin/sundog")
+        assert "Sundog runs on this host in single mode, as web1" in follow_manual(site, "Install on Linux")
         succeed(site, "/opt/sundog/bin/python -I -c 'import netifaces'")
         succeed(site, "ls /opt/sundog/lib/python3*/site-packages/sundog/py.typed")
         configuration, commands = blocks("single.md", "Single mode on Linux")
@@ -93,13 +118,13 @@ def test_pip_installs_upgrades_and_removes_sundog_as_the_manual_says(wheels):
 
         succeed(site, "echo '# another build' >> $(ls /opt/sundog/lib/*/site-packages/sundog/version.py)")
         assert "came from another installation" in succeed(site, "sundog check --here")
-        follow("Upgrade on Linux", "upgrade.md")
+        follow_manual(site, "Upgrade on Linux", "upgrade.md")
         assert not {0, *daemons} & set(pids(site, *DAEMONS, "sundog-console"))
         assert "came from another installation" not in succeed(site, "sundog check --here")
         until_serving(site)
         assert pids(site, "nginx") == [server]
 
-        follow("Remove Sundog from Linux")
+        follow_manual(site, "Remove Sundog from Linux")
         assert site.unit("web1", "nginx") == "inactive"
         assert succeed(site, "systemctl list-units --no-legend --state=active 'sundog*'") == ""
         assert succeed(site, "find /etc/systemd /run/systemd/system -name 'sundog*'") == ""

@@ -9,8 +9,10 @@ from pathlib import Path
 import pytest
 
 from lab.checkout import TOP
+from lab.released_package import REPOSITORY, offer_package
 from lab.site import RESTARTS_WITHIN_S, Site, layout
 from sundog.version import VERSION
+from sunlab.commands.pkg import PHASE_HOOK
 from sunlab.ips.manifest import Action, Manifest
 from sunlab.ips.repository import Repository
 from sunlab.lab import Lab, LabError
@@ -91,6 +93,25 @@ def test_upgrade_compiles_before_the_daemons_restart_and_uninstall_leaves_nothin
     assert site.sh("n1", left, check=False) == ""
     assert site.sh("n1", "ls /etc/sundog/key /var/sundog/ledger").split() == ["/etc/sundog/key", "/var/sundog/ledger"]
     assert (pkg(site, "list", "sundog").returncode, site.lab.pid("n1")) == (1, boot)
+
+
+def test_group_stays_suspended_after_pkg_has_failed_until_the_installation_is_repeated(
+    site: Site, tmp_path: Path
+) -> None:
+    def list_reasons() -> list[str] | None:
+        status = site.status("n1")
+        return [entry["reason"] for entry in status["maintenance"]] if status else None
+
+    offer_package(site.lab, tmp_path, NEWER)
+    boot = site.lab.pid("n1")
+    site.sh("n1", f"sundog group suspend tcp --for 1h --reason backup && ln -s /usr/bin/false {PHASE_HOOK}")
+    assert pkg(site, "install", "-g", REPOSITORY, "sundog").returncode == 1
+    assert sorted(list_reasons()) == ["backup", "upgrade of Sundog on n1"]
+    site.sh("n1", f"rm {PHASE_HOOK}")
+    assert pkg(site, "install", "-g", REPOSITORY, "sundog").returncode == 0
+    site.sh("n1", "svcadm clear sundog/upgrade; svcadm enable sundog/upgrade")
+    site.until("only the operator's suspension is left", lambda: list_reasons() == ["backup"], 90)
+    assert (site.status("n1")["nodes"]["n1"]["version"], site.owner("n1"), site.lab.pid("n1")) == (NEWER, "n1", boot)
 
 
 def test_a_host_has_only_the_python_packages_that_the_lab_file_names() -> None:

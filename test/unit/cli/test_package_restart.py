@@ -7,6 +7,7 @@ import pytest
 from sundog.cli.parts import package_restart
 from sundog.cli.parts.command_context import Session
 from sundog.cli.parts.package_restart import MULTIPLIER_DURATION_S, restart_with_long_leases
+from sundog.core.ledger import formats
 from sundog.system.run import CommandResult
 from unit.cli.test_commands import coordinator  # noqa: F401 (fixture)
 from unit.coordinator import RequestHandler
@@ -113,3 +114,18 @@ def test_failfast_is_restarted_after_the_old_coordinator_has_ended(monkeypatch):
     monkeypatch.setattr(package_restart, "run", run)
     package_restart.restart_daemons()
     assert restarts[:2] == [("coordinator:default", True), ("failfast:default", False)]
+
+
+@pytest.mark.parametrize("has_left", [True, False])
+def test_coordinator_on_an_earlier_format_leaves_before_any_daemon_restarts(host, monkeypatch, has_left):
+    steps = []
+
+    def run(argv, timeout_s):
+        steps.append(argv[1])
+        return CommandResult(argv, 0 if has_left else 1, "", "", False, 0)
+
+    monkeypatch.setattr(package_restart, "run", run)
+    monkeypatch.setattr(package_restart, "restart_daemons", lambda: steps.append("restart"))
+    host.server.quorum["format"] = formats.OLDEST - 1
+    package_restart.finish_upgrade(Session(host.server.path))
+    assert steps == (["disable", "restart", "enable"] if has_left else ["disable"])

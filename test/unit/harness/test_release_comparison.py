@@ -198,7 +198,7 @@ def test_unproven_stop_may_reset_a_host_that_is_cut_off_but_not_wait_there():
     assert judge(down(60), down(16, resets=reset(6, "n2")), scenario, list_trades("0.7.0")).has_failed
 
 
-@pytest.mark.parametrize("trade", TRADES, ids=lambda trade: trade.name)
+@pytest.mark.parametrize("trade", list_trades("0.7.0"), ids=lambda trade: trade.name)
 def test_upgrade_notes_name_the_trade(trade):
     assert trade.name.lower() in (TOP / "docs/upgrade.md").read_text().lower()
 

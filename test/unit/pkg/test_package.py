@@ -41,8 +41,12 @@ def dependencies() -> "list[tuple[str, list[str]]]":
 )
 def test_a_platform_has_what_the_package_requires(platform: str, release: str, packages: list[str]) -> None:
     for kind, names in dependencies():
-        assert kind in ("type=require", "type=require-any")
-        assert set(names) & {*packages, OWN}
+        assert kind in ("type=require", "type=require-any", "type=origin")
+        assert kind == "type=origin" or set(names) & {*packages, OWN}
+
+
+def test_package_is_installed_over_no_release_before_its_predecessor() -> None:
+    assert ("type=origin", ["service/high-availability/sundog@0.7.0"]) in dependencies()
 
 
 def test_every_python_that_the_package_accepts_is_looked_for() -> None:

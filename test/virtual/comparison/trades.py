@@ -1,8 +1,8 @@
 """The deliberate trades: the only cases in which Sundog may be worse than an earlier release.
 
-docs/upgrade.md names each trade. A trade claims single resets and parts of outages, and the rest of the outcome must be
-no worse than the release's. An outage during a reset belongs to that reset from then on. No trade covers lost writes
-or a second copy.
+docs/upgrade.md names each trade against the last release. A trade claims single resets and parts of outages, and the
+rest of the outcome must be no worse than the release's. An outage during a reset belongs to that reset from then on. No
+trade covers lost writes or a second copy.
 """
 
 from collections.abc import Callable, Sequence

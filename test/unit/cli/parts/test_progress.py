@@ -11,6 +11,7 @@ from sundog.cli.parts.command_context import Failed, Session
 from sundog.cli.parts.config_change import submit_change
 from sundog.cli.parts.progress import CLEAR, Progress
 from sundog.control.client import Control
+from sundog.core.ledger import formats
 from sundog.procedures.group_outcome import GroupGoal
 from sundog.procedures.session import continues_after_interrupt
 from unit.cli.test_commands import coordinator, group, sundog  # noqa: F401 (fixtures)
@@ -57,6 +58,7 @@ def test_an_upgrade_shows_what_it_waits_for(coordinator, sundog, monkeypatch):  
     node = {"state": "up", "version": "1", "run": "old"}
     shown = []
     coordinator.status.update(nodes={"n2": node}, timeouts={"timeout_s": 0.01})
+    coordinator.quorum["format"] = formats.NEWEST
 
     def step(_, text):
         shown.append(text)
