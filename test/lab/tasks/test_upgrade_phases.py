@@ -4,6 +4,7 @@ The hosts run the last release under the distribution's Python, which cannot com
 """
 
 import itertools
+import socket
 import subprocess
 import threading
 from collections.abc import Iterator
@@ -80,9 +81,12 @@ class Writer:
         self.errors: list[Exception] = []
         self._ended = threading.Event()
 
-    def connect(self) -> pg8000.native.Connection:
+    @contextmanager
+    def connect(self) -> Iterator[pg8000.native.Connection]:
         with in_network(f"/run/netns/{self.site.lab.places.client_netns('third')}"):
-            return pg8000.native.Connection("postgres", ADDRESS, timeout=60, ssl_context=False)
+            connection = socket.create_connection((ADDRESS, 5432), 60)
+        with connection:
+            yield pg8000.native.Connection("postgres", sock=connection, ssl_context=False)
 
     @contextmanager
     def writing(self) -> Iterator["Writer"]:
