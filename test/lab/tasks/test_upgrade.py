@@ -4,7 +4,6 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from functools import partial
 from pathlib import Path
-from typing import Any
 
 import pytest
 
@@ -24,17 +23,18 @@ SECOND_GROUP = "  other: {nodes: [n2], resources: {server: {type: exec, start: /
 
 
 @contextmanager
-def running_release(folder: Path, nodes: tuple[str, ...] = NODES, **more: Any) -> Iterator[Site]:
-    """Yield hosts with the last release. Sundog runs on the first three, with one group on n1 and one on n2."""
+def running_release(folder: Path, preparation_of_n3: str = ":") -> Iterator[Site]:
+    """Yield three hosts that run the last release, with one group on n1 and one on n2."""
     server = "exec, start: /usr/bin/python3 -m http.server 8000 &"
     options = {"server": server, "timeout_s": RESTARTS_WITHIN_S, "platform": "solaris11.4", "more": SECOND_GROUP}
-    place = layout(folder, "older", NET, nodes, **options, **more)
+    place = layout(folder, "older", NET, NODES, **options)
     with ExitStack() as stack:
         with installing_release(PREDECESSOR, folder):
             lab = stack.enter_context(Lab.up(place))
-        for node in nodes:
+        for node in NODES:
             lab.wait_booted(node, 60)
         site = Site(lab, NODES)
+        site.sh("n3", preparation_of_n3)
         site.start()
         offer_package(lab, folder)
         site.until("the group is online on n1", lambda: site.owner("n2") == "n1", 60)
@@ -97,16 +97,18 @@ def test_rolling_upgrade_loses_no_client_request(old: Site) -> None:
     old.until("the group is online on n3", lambda: old.owner("n1") == "n3")
 
 
-def test_owner_leaves_in_order_if_an_absent_node_holds_the_format_back(tmp_path: Path) -> None:
-    quorum = "quorum: {holders: {disk1: {type: disk, device: /dev/rdsk/c0t5d0s6}}}"
-    with running_release(tmp_path, (*NODES, "n4"), quorum=quorum, disks={"c0t5d0s6": {"size": "8M"}}) as site:
-        assert site.control("n1").quorum()["format"] < formats.OLDEST
+def test_owner_leaves_in_order_if_another_node_holds_the_format_back(tmp_path: Path) -> None:
+    def advertise(name: str) -> str:
+        return f"sed -i 's/^NEWEST = .*/NEWEST = {name}/' /usr/lib/sundog/lib/sundog/core/ledger/formats.py"
+
+    with running_release(tmp_path, advertise("SEVENTH")) as site:
+        site.until("the format is agreed", partial(has_format, site, formats.OLDEST - 1))
         booted = site.lab.init_pids()
         pid = site.pid("n1")
         site.sh("n1", INSTALL)
         site.until("the group has moved", lambda: site.owner("n2") in ("n2", "n3"), 60)
         site.until("a new coordinator runs", lambda: site.pid("n1") not in ("", pid) and site.status("n1"), 60)
-        site.start("n4")
+        site.sh("n3", f"{advertise('EIGHTH')} && svcadm restart {COORDINATOR}")
         site.until("n1 has joined", partial(has_joined_with, site, "n1"), 60)
         assert site.lab.init_pids() == booted
 
