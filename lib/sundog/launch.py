@@ -10,7 +10,6 @@ import gc
 import sys
 from os.path import abspath, dirname
 
-PACKAGED_LIBRARY = "/usr/lib/sundog/lib"
 #: Runs a module of the IPS package, with a Python that suits the installed release.
 PACKAGED_PYTHON = "/usr/lib/sundog/python"
 
@@ -45,7 +44,7 @@ if __name__ == "__main__":
     if sys.version_info < (3, 13):  # noqa: UP036
         restart_with_supported_python()
     sys.path.insert(0, dirname(dirname(abspath(__file__))))
-    if sys.path[0] == PACKAGED_LIBRARY:
+    if sys.path[0] == "/usr/lib/sundog/lib":
         sys.dont_write_bytecode = True  # only bytecode.py writes there
     module = sys.argv[2]
     del sys.argv[1:3]

@@ -19,6 +19,7 @@ FORKS = re.compile(
 )
 #: The files that may start processes, each with the reason why that is safe.
 MAY_FORK = {
+    "launch.py": "before it runs a module",
     "system/process.py": "only in a process without a spawner",
     "system/spawn.py": "for process.py and spawner.py",
     "system/spawner.py": "starts the spawner",

@@ -21,7 +21,7 @@ from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut, j
 from sundog.cli.parts.maintenance import parse_duration_option
 from sundog.cli.parts.timeout_multiplier import FACTOR, find_multiplier, set_multiplier, timeouts_of
 from sundog.control.client import NoDaemon, Refused
-from sundog.core.ledger import formats
+from sundog.core.ledger._features import is_obsolete
 from sundog.language.translation import translate
 from sundog.messages import join, msg, strerror
 from sundog.procedures._upgrade_conditions import find_upgrade_blockers, list_suspended_for_upgrade
@@ -256,7 +256,7 @@ def _require_ready(status: ClusterStatus, order: Sequence[str]) -> None:
 def _require_current_format(session: Session) -> None:
     """A new coordinator would not join a cluster that an older or absent node keeps on an earlier format."""
     found = session.control.quorum()["format"]
-    if found < formats.OLDEST:
+    if is_obsolete(found):
         raise Failed(
             msg("nothing is upgraded: the cluster still uses format {format}", format=found),
             msg("upgrade to 0.7.0, or remove, the nodes that 'sundog log --code FORMAT-WAITS' names"),

@@ -43,14 +43,14 @@ def find_upgrade_blockers(status: ClusterStatus, before: ClusterStatus | None = 
     return blockers
 
 
-def describe_upgrade(node: str) -> str:
-    """Return the reason of the suspensions for a node's upgrade. The next release finds them by it, so it is fixed."""
-    return f"upgrade of Sundog on {node}"
+def name_suspension(node: str) -> str:
+    """Return the key that a node's upgrade gives its suspensions as their reason. The next release finds them by it."""
+    return f"upgrade-of-{node}"
 
 
 def list_suspended_for_upgrade(status: ClusterStatus, node: str) -> list[str]:
     entries = status.get("maintenance", ())
-    return [entry["scope"]["group"] for entry in entries if entry["reason"] == describe_upgrade(node)]
+    return [entry["scope"]["group"] for entry in entries if entry["reason"] == name_suspension(node)]
 
 
 def find_patch_blockers(status: ClusterStatus, baseline: Mapping[str, int]) -> list[str]:

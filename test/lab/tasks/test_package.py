@@ -106,7 +106,7 @@ def test_group_stays_suspended_after_pkg_has_failed_until_the_installation_is_re
     boot = site.lab.pid("n1")
     site.sh("n1", f"sundog group suspend tcp --for 1h --reason backup && ln -s /usr/bin/false {PHASE_HOOK}")
     assert pkg(site, "install", "-g", REPOSITORY, "sundog").returncode == 1
-    assert sorted(list_reasons()) == ["backup", "upgrade of Sundog on n1"]
+    assert sorted(list_reasons()) == ["backup", "upgrade-of-n1"]
     site.sh("n1", f"rm {PHASE_HOOK}")
     assert pkg(site, "install", "-g", REPOSITORY, "sundog").returncode == 0
     site.sh("n1", "svcadm clear sundog/upgrade; svcadm enable sundog/upgrade")

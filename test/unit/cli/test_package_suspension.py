@@ -8,7 +8,7 @@ from sundog.solaris import smf
 from unit.cli.test_commands import coordinator  # noqa: F401 (fixture)
 from unit.coordinator import group
 
-REASON = "upgrade of Sundog on n2"
+REASON = "upgrade-of-n2"
 
 
 @pytest.fixture
@@ -45,7 +45,7 @@ def test_host_without_a_coordinator_has_nothing_to_resume(tmp_path):
 
 
 def test_only_the_suspensions_of_this_nodes_upgrade_end_and_a_refusal_is_retried(server):
-    reasons = {"db": REASON, "mail": "backup", "web": "upgrade of Sundog on n1"}
+    reasons = {"db": REASON, "mail": "backup", "web": "upgrade-of-n1"}
     entries = [{"reason": text, "scope": {"node": "", "group": name, "name": ""}} for name, text in reasons.items()]
     server.status["maintenance"] = entries
 

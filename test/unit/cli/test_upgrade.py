@@ -39,7 +39,7 @@ def test_cluster_on_an_earlier_format_is_refused_before_any_installation(coordin
 
 def test_node_is_not_done_while_its_upgrade_suspends_a_group(coordinator, sundog):  # noqa: F811
     scope = {"node": "", "group": "web", "name": ""}
-    coordinator.status["maintenance"] = [{"reason": "upgrade of Sundog on n2", "scope": scope}]
+    coordinator.status["maintenance"] = [{"reason": "upgrade-of-n2", "scope": scope}]
     ended, _, err = sundog("upgrade", "--stretch", "1", "--run", "true", "--timeout", "1s")
     assert (ended, "web: still suspended" in err) == (4, True)
 

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING
 from sundog import polling, runtime
 from sundog.cli.parts.command_context import Session
 from sundog.cli.parts.timeout_multiplier import find_multiplier, set_multiplier, timeouts_of
-from sundog.core.ledger import formats
+from sundog.core.ledger._features import is_obsolete
 from sundog.core.ledger.timeouts import MAX_MULTIPLIER
 from sundog.errors import SundogError
 from sundog.solaris import smf
@@ -51,7 +51,7 @@ def finish_upgrade(session: Session) -> None:
 
 def _has_outdated_format(session: Session) -> bool:
     try:
-        return session.control.quorum()["format"] < formats.OLDEST
+        return is_obsolete(session.control.quorum()["format"])
     except SundogError:
         return False
 
@@ -63,7 +63,7 @@ def leave_and_restart_daemons() -> None:
     )
     result = run(["/usr/sbin/svcadm", "disable", "-s", "-t", _COORDINATOR], timeout_s=_LEAVE_S)
     if not result.ok:
-        log(f"sundog-upgrade: the coordinator has not ended: {result.said}; when it has, reboot this host")
+        log(f"sundog-upgrade: the coordinator has not ended: {result.said}; once it runs no groups, reboot this host")
         return
     restart_daemons()
     run(["/usr/sbin/svcadm", "enable", "-t", _COORDINATOR], timeout_s=_SVCADM_S)

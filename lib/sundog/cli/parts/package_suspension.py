@@ -15,7 +15,7 @@ from contextlib import suppress
 from sundog import platforms, polling, runtime
 from sundog.control.client import Control, Refused
 from sundog.errors import SundogError
-from sundog.procedures._upgrade_conditions import describe_upgrade, list_suspended_for_upgrade
+from sundog.procedures._upgrade_conditions import list_suspended_for_upgrade, name_suspension
 from sundog.system.log import log
 from sundog.system.run import run
 
@@ -39,7 +39,7 @@ def suspend_groups(control: Control) -> bool:
             log(f"sundog-upgrade: there is no time left to suspend {name} and the groups after it")
             break
         try:
-            control.maintain("suspend", group=name, reason=describe_upgrade(node), for_s=DURATION_S, fail_over=True)
+            control.maintain("suspend", group=name, reason=name_suspension(node), for_s=DURATION_S, fail_over=True)
         except SundogError as error:
             log(f"sundog-upgrade: {name} is not suspended: {error.what}")
     return bool(owned)
@@ -55,7 +55,7 @@ def resume_groups(control: Control) -> None:
                 return
             for name in groups:
                 with suppress(Refused):
-                    control.maintain("resume", group=name, which="reason", reason=describe_upgrade(status["node"]))
+                    control.maintain("resume", group=name, which="reason", reason=name_suspension(status["node"]))
     log("sundog-upgrade: the groups may stay suspended until that expires; see 'sundog status'")
 
 

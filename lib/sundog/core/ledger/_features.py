@@ -136,3 +136,8 @@ def supports(format_number: int, since: int) -> bool:
 def is_newest(format_number: int) -> bool:
     """Return whether a format has everything that this version knows. No single feature may depend on this."""
     return format_number >= formats.NEWEST
+
+
+def is_obsolete(format_number: int) -> bool:
+    """Return whether a format is earlier than that of the previous release."""
+    return format_number < formats.OLDEST

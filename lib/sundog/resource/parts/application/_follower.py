@@ -16,7 +16,8 @@ import contextlib
 import os
 import sys
 
-from sundog import launch, polling
+import sundog
+from sundog import polling
 from sundog.errors import SundogError
 from sundog.method_args import build_params, encode_value, format_param, parse_args
 from sundog.resource.parts import _followers
@@ -34,9 +35,9 @@ from sundog.system.log import log
 SUCCESSOR_WAIT_S = 5.0
 _POLL_INTERVAL_S = 0.2
 _PYTHON = (sys.executable, "-I", "-S")
-_LAUNCHER = os.path.abspath(launch.__file__)
+_LAUNCHER = os.path.join(os.path.dirname(os.path.abspath(sundog.__file__)), "launch.py")
 #: The package's own entry still works when this Python has been uninstalled.
-_RUN_MODULE = (launch.PACKAGED_PYTHON, "-S") if _LAUNCHER.startswith(launch.PACKAGED_LIBRARY) else (*_PYTHON, _LAUNCHER)
+_RUN_MODULE = ("/usr/lib/sundog/python", "-S") if _LAUNCHER.startswith("/usr/lib/sundog/") else (*_PYTHON, _LAUNCHER)
 _MODULE = "sundog.resource.parts.application._follower"
 #: Takes a pid, and the command to run after its exit. It runs as long as the server, so it loads nothing of Sundog.
 _AWAIT_EXIT = """import os, sys, time
