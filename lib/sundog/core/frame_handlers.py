@@ -5,6 +5,7 @@ from sundog.core.heartbeats import HeartbeatSender
 from sundog.core.lead import split_brain
 from sundog.core.leader_handlers import LeaderHandlers
 from sundog.core.ledger._features import Feature, supports
+from sundog.core.ledger._node_readiness import is_behind_gate
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger_generation_filter import GenerationFilter
 from sundog.core.member import join
@@ -65,6 +66,7 @@ class FrameHandlers:
         self._peers.record_frame(now, event.link, event.sender, event.boot_id)
         if (
             event.body is not None
+            and self._state.gate.screen_frame(event.sender, event.body)
             and (isinstance(event.body, (AskLink, LinkWorks)) or self._generation.screen_frame(now, event, event.body))
             and not self._is_from_other_partition(event.body)
         ):
@@ -93,7 +95,7 @@ class FrameHandlers:
         """Show the new voters to a node that has missed a configuration, while there is no leader to do so.
 
         An election may need that node's vote. It ignores added nodes until it has a chosen ledger with them, and finds
-        added devices in any block.
+        added devices in any block. A node that has missed the change of format stays behind its gate until then.
         """
         if self._state.leader is not None:
             return
@@ -239,10 +241,10 @@ class FrameHandlers:
 
 
 def _has_missed(beat: Heartbeat, ledger: Ledger) -> bool:
-    """Return whether the heartbeat's sender has an earlier ledger than this one, and another configuration."""
+    """Return whether the heartbeat's sender has an earlier ledger than this one, and cannot vote without this one."""
     return (
         0 < beat.version < ledger.version
-        and beat.config != ledger.config_digest
+        and (beat.config != ledger.config_digest or is_behind_gate(beat.not_ready or {}))
         and supports(ledger.format, Feature.CONFIG_CATCH_UP)
         and voters.ARBITER not in ledger.voter_names  # such a pair changes its voters together, and may have diverged
     )

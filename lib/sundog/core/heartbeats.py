@@ -7,6 +7,7 @@ from sundog.core.ledger import formats
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger._node_readiness import (
     decode_readiness,
+    encode_closed_gate,
     encode_traits,
 )
 from sundog.core.ledger.failure_causes import Recheck
@@ -135,13 +136,14 @@ class HeartbeatSender:
         self._following.record_heartbeat(now, self._seq)
         leader = self._state.leader
         recipients = self._voting.roll.heartbeat_recipients(self._seq) if leader is None else [leader]
-        for node in self._state.other_nodes() if body.abandoned else recipients:
+        is_for_all = body.abandoned or self._state.gate.has_obsolete_ledger
+        for node in self._state.other_nodes() if is_for_all else recipients:
             self._out.append(Send(node, body))
 
     def build_heartbeat(self, now: float) -> Heartbeat:
         """Return the next heartbeat, which takes a new sequence number."""
         self._seq += 1
-        unconfigured = self._groups_without_config(now)
+        unconfigured = self._groups_behind_gate() or self._groups_without_config(now)
         reports = self._agent.reports_to_send(self._state.ledger)
         if unconfigured:
             # Omit a starting group that this node cannot start without the active configuration, so that the leader
@@ -175,6 +177,13 @@ class HeartbeatSender:
             saw_succession=self._state.has_sites_to_await and self._state.continuity.saw_succession,
             has_panicked=self.has_panicked and supports(self._state.ledger.format, Feature.HOST_PANICS),
         )
+
+    def _groups_behind_gate(self) -> Mapping[str, str]:
+        """Return all groups with the reason while the gate is closed (core/vote/format_gate.py), and otherwise none."""
+        if not self._state.gate.is_closed:
+            return {}
+        groups = [*self._state.cluster.groups, *self._state.ledger.groups]
+        return encode_closed_gate(groups, msg("it waits until every node runs Sundog 0.7.0 or later"))
 
     def _groups_without_config(self, now: float) -> dict[str, str]:
         """Return the groups that this node cannot run because its configuration has been outdated for long, each with

@@ -22,6 +22,7 @@ from sundog.core.lead.ledger_size import Measure
 from sundog.core.lead.planning_types import LeaderView
 from sundog.core.leader_handlers import LeaderHandlers
 from sundog.core.ledger import formats
+from sundog.core.ledger._features import is_obsolete
 from sundog.core.ledger._node_readiness import (
     decode_readiness,
 )
@@ -61,12 +62,15 @@ class Node:
     def __init__(
         self, cluster: Cluster, name: str, boot: events.Boot, stored: VoteState, measure: Measure | None = None
     ) -> None:
+        if not stored.ledger.version and is_obsolete(stored.ledger.format):
+            stored = replace(stored, ledger=replace(stored.ledger, format=formats.OLDEST))  # as a new cluster begins
         state = self._state = NodeState(cluster, name, boot, stored)
         self.name = name
         self.boot = boot
         self.voting = state.voting
         self.links = state.links
         self.former = state.former
+        self.gate = state.gate
         self.disk_relay = DiskRelay(state)
         self._out = state.out
         self._peers = state.peers
@@ -288,7 +292,7 @@ class Node:
         if self.former.is_abandoned(self.voting.generation):
             self._has_ended = True
             return self._generation.return_to_former(self._stored)
-        effects = self._out.copy()
+        effects = self.gate.screen_effects(self._out)
         self._out.clear()
         self.disk_relay.attach_notes(now, effects)
         self._heartbeats.next_at = min(self._heartbeats.next_at, self.disk_relay.find_next_write_at(now))

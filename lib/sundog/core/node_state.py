@@ -51,6 +51,7 @@ class NodeState:
         self.peers = Membership(cluster.nodes, cluster.timing.timeout_s)
         self.peers.learn_ledger(self.ledger)
         self.voting = Voting(cluster, name, boot, stored, self.peers, self.out)
+        self.gate = self.voting.roll.gate
         self.linked_quorum = LinkedQuorum(name, self.voting, self.out)
         self.former = FormerGeneration(stored)
         self.fork = SplitBrainResolver(cluster, name)
@@ -72,7 +73,7 @@ class NodeState:
         """The leader, as far as this node knows."""
         if self.voting.is_leading(self.now):
             return self.name
-        return self.following.current_leader(self.now)
+        return None if self.gate.is_closed else self.following.current_leader(self.now)
 
     @property
     def has_earlier_lease(self) -> bool:

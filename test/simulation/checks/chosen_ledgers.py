@@ -6,6 +6,7 @@ a higher ballot (Gafni & Lamport, 2003: phase 2). A value that a majority of vot
 
 from collections.abc import Callable, Iterable, Mapping
 
+from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.frames import Ballot, Block
 from sundog.core.vote import voters
@@ -35,7 +36,7 @@ class LedgerChain:
         self.holders = frozenset(holders)
         self.alive = alive
         self._on_bound = binds
-        self.latest = first or Ledger()  # `first` is given after a forced quorum
+        self.latest = first or Ledger(format=formats.OLDEST)  # `first` is given after a forced quorum
         self.by_version: dict[int, Ledger] = {self.latest.version: self.latest}
         self._on_chosen = chosen
         self._ballots: set[Ballot] = set()  # accepted by a voter other than the writer

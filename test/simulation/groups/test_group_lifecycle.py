@@ -141,7 +141,7 @@ def test_request_whose_reply_was_lost_does_not_undo_a_later_request() -> None:
     assert world.entry("web").wanted == "online" and world.online("web")
 
 
-@pytest.mark.usefixtures("first_release")
+@pytest.mark.usefixtures("stops_at_once")
 def test_restarted_coordinator_gets_no_lease_while_its_group_is_being_reassigned() -> None:
     """The coordinator reported web as failed and stopped, and then died.
 
@@ -190,7 +190,7 @@ def test_fencing_delayed_by_a_hung_root_disk_does_not_hit_a_later_boot(monkeypat
     assert world.machines["n3"].boot_id == boot
 
 
-@pytest.mark.usefixtures("first_release")
+@pytest.mark.usefixtures("stops_at_once")
 def test_a_leader_whose_clock_is_slow_grants_nothing_once_another_can_lead() -> None:
     """n3's clock is 5 % slow, the others' 5 % fast. n2 has reported web as stopped to n1, and its next run
     reaches n3.
@@ -224,7 +224,7 @@ def test_a_leader_whose_clock_is_slow_grants_nothing_once_another_can_lead() -> 
     world.run(100)
 
 
-@pytest.mark.usefixtures("first_release")
+@pytest.mark.usefixtures("stops_at_once")
 def test_group_only_assumed_active_causes_no_disk_heartbeat() -> None:
     """web has failed and stopped on n3, which is cut off. The next run of its coordinator does not know of the stop."""
     world = three_nodes().disk("d1").disk("d2").group("web", on="n3").settle().run(5).lead_elsewhere("n3")

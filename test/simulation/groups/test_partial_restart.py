@@ -9,7 +9,6 @@ from simulation.groups.test_configurations import take_offline
 from simulation.world_builder import with_address
 from sundog.config.fields import Cidr
 from sundog.core.lead import config_change_probation
-from sundog.core.ledger import formats
 from sundog.core.messages.requests import BeginProbation, EndProbation
 
 NEW = Cidr("fd00::9/64")
@@ -50,13 +49,6 @@ def test_another_group_gets_the_old_address_only_when_it_is_down():
     world.lagging = set()
     world.run(until=lambda: world.online("b"), within_s=20)
     assert world.entry("a").epoch == 1
-
-
-def test_a_half_upgraded_cluster_takes_the_change_only_for_an_offline_group(monkeypatch):
-    monkeypatch.setattr(formats, "agreed_format", lambda now, known: formats.SECOND)
-    world = site(1)
-    answer = world.await_reply(world.apply(with_address(world.cluster, "a", NEW), "n2"))
-    assert not answer.ok and "not offline" in answer.text
 
 
 @pytest.mark.parametrize("seed", range(24))

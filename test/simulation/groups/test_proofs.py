@@ -6,7 +6,6 @@ from simulation.hardware.machine import Machine
 from simulation.seed_run import run_seed
 from simulation.world import World
 from sundog.core.cause import codes
-from sundog.core.ledger import formats
 from sundog.core.member import power_readings
 from sundog.core.messages import events, frames
 
@@ -160,14 +159,6 @@ def test_flapping_heartbeats_cause_few_readings() -> None:
 def test_a_healthy_cluster_reads_each_device_once_from_each_other_node() -> None:
     world = three_nodes().fence(identified=True).settle().run(60)
     assert [device.readings for device in world.devices.values()] == [2, 2, 2]
-
-
-def test_nothing_is_asked_or_announced_before_all_nodes_know_the_frames(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(formats, "agreed_format", lambda *_: formats.SECOND)
-    world = three_nodes().fence(identified=True).settle().run(3 * L)
-    node = world.machines["n1"].node
-    assert node is not None and node.build_reset_announcement() is None
-    assert not any(device.readings for device in world.devices.values())
 
 
 # ---- announced resets

@@ -45,7 +45,7 @@ def test_a_group_taken_offline_and_online_at_once_comes_back_where_it_was() -> N
     assert world.online("web") == "n3" and not world.entry("web").failures
 
 
-@pytest.mark.usefixtures("first_release")
+@pytest.mark.usefixtures("stops_at_once")
 def test_manual_start_is_refused_after_a_failure_that_the_leader_does_not_know_yet() -> None:
     """The ledger still has the group here and the lease is valid, but the node has stopped the group and will report
     that.
@@ -127,7 +127,7 @@ def lose_ledgers(world: World, to: str, monkeypatch: pytest.MonkeyPatch) -> None
     monkeypatch.setattr(world.wire, "send", lossy)
 
 
-@pytest.mark.usefixtures("first_release")
+@pytest.mark.usefixtures("stops_at_once")
 def test_node_that_knows_of_a_newer_ledger_starts_nothing_from_its_outdated_one(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

@@ -10,7 +10,6 @@ from simulation.seed_run import run_seed
 from simulation.world import World
 from sundog.config.model import DiskHolder, Timing
 from sundog.core.lead import forced_quorum
-from sundog.core.ledger import formats
 from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.messages.requests import BeginMaintenance
 
@@ -281,12 +280,6 @@ def test_force_is_refused_while_another_node_is_heard_on_a_link_or_a_disk() -> N
 def test_force_is_refused_on_both_nodes_of_a_pair_that_talk_through_their_disk() -> None:
     world = World(1).nodes("n1", "n2").disk().group("db", on="n1").settle().run(5).cut("n2").run(30 * L)
     assert try_force(world, "n1") == try_force(world, "n2") == forced_quorum.HAS_QUORUM
-
-
-def test_force_is_refused_while_a_lost_node_may_run_an_earlier_version(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(formats, "NEWEST", formats.SECOND)
-    world = lose_all_but(three(), "n3")
-    assert try_force(world.run(L), "n3") == forced_quorum.EARLIER_VERSION
 
 
 @pytest.mark.parametrize("profile", ("forced", "forced-pings"))

@@ -3,7 +3,6 @@
 import pytest
 
 from simulation.world import World
-from sundog.core.ledger import formats
 from sundog.core.messages import events
 
 DEVICES = ("disk", "witness", "ensemble")
@@ -137,8 +136,3 @@ def test_lease_stays_short_while_the_absent_standby_is_in_step() -> None:
 
 def test_no_long_lease_with_ping_targets() -> None:
     assert not without_standby(pair("arbiter")).run(5).invariants.latest.long_leases
-
-
-def test_no_long_lease_while_a_node_may_have_an_earlier_version(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(formats, "SHOWN", {"/format": str(formats.FOURTH)})
-    assert not without_standby(pair()).run(5).invariants.latest.long_leases

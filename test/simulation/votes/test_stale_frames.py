@@ -53,7 +53,7 @@ def test_heartbeat_of_an_earlier_boot_does_not_replace_a_failed_fence() -> None:
     assert world.entry("web").owner == "n3" and world.entry("web").boot_id != late.boot_id
 
 
-@pytest.mark.usefixtures("first_release")
+@pytest.mark.usefixtures("stops_at_once")
 def test_a_new_leader_acts_on_no_heartbeat_from_before_it_led() -> None:
     """n2 has a heartbeat that reports web as stopped on n3.
 

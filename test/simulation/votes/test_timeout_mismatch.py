@@ -6,13 +6,13 @@ from unittest import mock
 import pytest
 
 from simulation.world import World
-from sundog.core.ledger import formats
+from sundog.core.lead import timeout_change
 from sundog.core.vote import paxos
 
 LONG_S = 6.0
 SHORT_S = 2.0
 #: A long lease would cover the difference between the two timeouts, and format 4 has none.
-WITHOUT_LONG_LEASES = mock.patch.object(formats, "SHOWN", {"/format": str(formats.FOURTH)})
+WITHOUT_LONG_LEASES = mock.patch.object(timeout_change, "update_long_leases", lambda *_: None)
 
 
 class Site(World):

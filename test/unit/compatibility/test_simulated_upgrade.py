@@ -19,7 +19,7 @@ pytestmark = pytest.mark.slow
 SEED = 1
 CASES = [
     pytest.param(release, profile, marks=() if (release, profile) == (max(COMMITS), "ill") else pytest.mark.full)
-    for release in range(formats.THIRD, max(COMMITS) + 1)
+    for release in range(formats.OLDEST, max(COMMITS) + 1)
     for profile in ("ill", "upkeep", "fences")
 ]
 

@@ -38,30 +38,19 @@ LOOKALIKES = [
 ]
 
 
-@pytest.fixture(params=[formats.SECOND, formats.THIRD, formats.FOURTH])
-def ledger_format(request, monkeypatch):
-    monkeypatch.setattr(formats, "SHOWN", {"/format": str(request.param)})
-    return request.param
-
-
 @pytest.fixture
-def cell(ledger_format):
-    cell = test_maintenance.site()
-    assert cell.nodes["n2"].ledger.format == ledger_format
-    return cell
+def cell():
+    return test_maintenance.site()
 
 
 @pytest.mark.parametrize("reason", LOOKALIKES)
-def test_the_reason_of_a_drain_does_not_make_a_group_unhealthy(cell, ledger_format, reason):
+def test_the_reason_of_a_drain_does_not_make_a_group_unhealthy(cell, reason):
     cell.ask(BeginMaintenance(replace(test_maintenance.PATCHING, reason=reason), node="n1"))
     cell.run(3.0)
     assert cell.owners == ["big online n2", "mid online n2", "web online n2"]
     assert not {"GROUP-ILL", "GROUP-WELL"}.intersection(cell.codes())
     assert [(one.code, one.node) for one in cell.entry().causes] == [(codes.DRAINED, "n1")]
-    if ledger_format >= formats.THIRD:
-        assert cell.entry().cause.detail == f"{reason} (ann on n1)"
-    else:
-        assert "; stays: " not in cell.entry().reason  # an earlier version would read this as a failed health check
+    assert cell.entry().cause.detail == f"{reason} (ann on n1)"
 
 
 @pytest.mark.parametrize("output", LOOKALIKES)
@@ -78,9 +67,7 @@ def test_the_output_of_a_probe_does_not_follow_a_group_to_its_next_node(cell, ou
 
 
 @pytest.mark.parametrize("monitor, output, owner", [("page", "status 503", "n1"), ("", "monitor page: 503", "n2")])
-def test_monitor_settings_apply_only_to_failures_that_the_monitor_detects(
-    ledger_format, monkeypatch, monitor, output, owner
-):
+def test_monitor_settings_apply_only_to_failures_that_the_monitor_detects(monkeypatch, monitor, output, owner):
     cluster = test_maintenance.Site.cluster
     web = replace(cluster.groups["web"], monitors=(Monitor("page", "http", (), "ip0", steps=Steps(moves=0)),))
     monkeypatch.setattr(test_maintenance.Site, "cluster", replace(cluster, groups={**cluster.groups, "web": web}))

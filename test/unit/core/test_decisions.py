@@ -12,8 +12,8 @@ from sundog.core.group import permits
 from sundog.core.lead import ledger_planner, operator_requests, split_brain
 from sundog.core.lead.fence_status import FenceTracker
 from sundog.core.lead.planning_types import LeaderView
+from sundog.core.ledger import formats, lease
 from sundog.core.ledger import incarnation as runs
-from sundog.core.ledger import lease
 from sundog.core.ledger._node_readiness import decode_by_node
 from sundog.core.ledger.ledger import (
     OFFLINE,
@@ -371,7 +371,7 @@ def membership_with_new_boot(
     peers.record_frame(10.0, "lan", "n1", "b1")
     peers.record_frame(at, "lan", "n1", boot_id)
     peers.record_frame(max(at, until), "lan", "n1", boot_id)
-    peers.record_heartbeat("n1", boot_id, incarnation, Heartbeat(1, at, 1, hostid, groups))
+    peers.record_heartbeat("n1", boot_id, incarnation, Heartbeat(1, at, 1, hostid, groups, formats.SHOWN))
     return peers
 
 
@@ -428,7 +428,7 @@ def test_two_hosts_of_one_hostid_are_never_both_members() -> None:
 def test_permanent_refusal_waits_for_the_voters_and_makes_a_refused_leader_exit(
     me: str, elected_at: float, said: list[type]
 ) -> None:
-    peers = membership_with_new_boot(20.0, "b2", hostid="hn2")
+    peers = membership_with_new_boot(20.0 - TIMING.timeout_s, "b2", hostid="hn2", until=20.0)
     peers.record_frame(20.0, "lan", "n2", "b1")
     cluster = Cluster("shop", "key", {node: NodeSpec(node, ()) for node in NODES}, {}, {}, TIMING)
     view = LeaderView(20.0, me, cluster, peers, elected_at, elected_at, FenceTracker(), split_brain.NO_SPLIT_BRAIN)
@@ -470,8 +470,9 @@ def test_removed_node_does_not_justify_a_forced_import(removed: bool) -> None:
     if not removed:
         before = replace(before, members={node: before.members[node] for node in NODES[:2]})
     peers = Membership(NODES[:2], TIMING.timeout_s)
-    peers.record_frame(20.0, "self", "n1", "b1")
-    peers.record_heartbeat("n1", "b1", FIRST, Heartbeat(1, 20.0, 1, "hn1"))
+    for at in range(10, 21):
+        peers.record_frame(at, "self", "n1", "b1")
+    peers.record_heartbeat("n1", "b1", FIRST, Heartbeat(1, 20.0, 1, "hn1", (), formats.SHOWN))
     view = LeaderView(20.0, "n1", cluster, peers, 10.0, 10.0, FenceTracker(), split_brain.SplitBrainView(absent=True))
     entry = ledger_planner.make_plan(view, before, {}, {}, VoterPresence()).ledger.groups["web"]
     assert (entry.state, entry.owner, entry.force) == (STARTING, "n1", False)

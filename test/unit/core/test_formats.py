@@ -116,19 +116,21 @@ def test_node_advertises_its_format_in_a_key_that_earlier_versions_ignore(said: 
     assert decode_readiness(said).format == known
 
 
-def is_format_1(value: Any) -> bool:
-    """Return whether the first release can read the value."""
+def is_oldest_format(value: Any) -> bool:
+    """Return whether the previous release can read the value."""
     if is_dataclass(value):
-        return formats.reduce_to_format(value, formats.FIRST) is value and all(
-            is_format_1(getattr(value, field.name)) for field in fields(value)
+        return formats.reduce_to_format(value, formats.OLDEST) is value and all(
+            is_oldest_format(getattr(value, field.name)) for field in fields(value)
         )
     if isinstance(value, Mapping):
-        return all(map(is_format_1, value.values()))
-    return not isinstance(value, tuple) or all(map(is_format_1, value))
+        return all(map(is_oldest_format, value.values()))
+    return not isinstance(value, tuple) or all(map(is_oldest_format, value))
 
 
 class Upgrade(InstantCluster):
-    """Hosts in `old` run the first release."""
+    """Hosts in `old` run the previous release."""
+
+    old_format = formats.OLDEST
 
     def __init__(self, *old: str) -> None:
         self.old = set(old)
@@ -136,7 +138,7 @@ class Upgrade(InstantCluster):
 
     def submit(self, name: str, event: events.Event) -> list[Effect]:
         if isinstance(event, events.FrameReceived) and isinstance(event.body, Heartbeat) and event.sender in self.old:
-            event = event._replace(body=replace(event.body, not_ready={}))
+            event = event._replace(body=replace(event.body, not_ready={"/format": str(self.old_format)}))
         return super().submit(name, event)
 
 
@@ -145,7 +147,7 @@ def test_nothing_new_is_stored_or_sent_until_every_node_supports_it() -> None:
     cell.submit("n2", events.Requested("n2:1", parse_command("move", "web", "n2")))
     cell.run(1.0)
     said = [one for name in NODES for one in cell.done[name] if isinstance(one, (effects.Send, effects.Store))]
-    assert said and all(map(is_format_1, said))
+    assert said and all(map(is_oldest_format, said))
     cell.old.clear()
     assert {node.ledger.format for node in cell.run(1.0).nodes.values()} == {formats.NEWEST}
 
@@ -177,10 +179,10 @@ def journal_codes(done: list[Effect]) -> list[str]:
     return [one.code for one in effects_of(effects.JournalMessage, done)]
 
 
-def test_absent_node_keeps_the_ledger_in_format_1() -> None:
+def test_absent_node_keeps_the_ledger_in_its_format() -> None:
     cell = Upgrade("n3").settled()
     del cell.nodes["n3"]
-    assert {node.ledger.format for node in cell.run(70.0).nodes.values()} == {formats.FIRST}
+    assert {node.ledger.format for node in cell.run(70.0).nodes.values()} == {formats.OLDEST}
     told = [
         one
         for name in cell.nodes
@@ -193,19 +195,19 @@ def test_absent_node_keeps_the_ledger_in_format_1() -> None:
 def test_upgraded_node_that_is_down_may_return_with_its_earlier_version() -> None:
     """An operator boots its earlier boot environment, while another upgrades the last node."""
     cell = Upgrade("n2").settled()
-    assert (cell.nodes["n1"].leader, cell.nodes["n1"].ledger.format) == ("n1", formats.FIRST)
+    assert (cell.nodes["n1"].leader, cell.nodes["n1"].ledger.format) == ("n1", formats.OLDEST)
     node = cell.nodes.pop("n3")
     cell.run(2 * cell.cluster.timing.timeout_s)
     cell.old = {"n3"}
-    assert {one.ledger.format for one in cell.run(2.0).nodes.values()} == {formats.FIRST}
+    assert {one.ledger.format for one in cell.run(2.0).nodes.values()} == {formats.OLDEST}
     cell.nodes["n3"] = node
     cell.restart_daemon("n3", {})
-    assert cell.run(5.0).nodes["n1"].ledger.format == formats.FIRST
+    assert cell.run(5.0).nodes["n1"].ledger.format == formats.OLDEST
     cell.old.clear()
     assert {one.ledger.format for one in cell.run(2.0).nodes.values()} == {formats.NEWEST}
 
 
-@pytest.mark.parametrize("needed", range(formats.FIRST, formats.NEWEST + 1))
+@pytest.mark.parametrize("needed", range(formats.OLDEST, formats.NEWEST + 1))
 def test_new_cluster_uses_the_format_of_its_configuration_before_its_last_node_joins(needed: int) -> None:
     class Incomplete(InstantCluster):
         cluster = replace(InstantCluster.cluster, setting_formats={"key": needed})
@@ -224,21 +226,29 @@ def test_new_cluster_uses_the_format_of_its_configuration_before_its_last_node_j
 
 def test_setting_that_an_earlier_guard_missed_does_not_lock_out_an_older_member() -> None:
     cell = Upgrade("n3").settled()
-    cell.cluster = replace(cell.cluster, setting_formats={"groups.web.manual_nodes": formats.FOURTH})
+    cell.cluster = replace(cell.cluster, setting_formats={"groups.web.manual_nodes": formats.NEWEST})
     for name in NODES:
         cell.restart_daemon(name, {})
-    assert {node.ledger.format for node in cell.run(10.0).nodes.values()} == {formats.FIRST}
+    assert {node.ledger.format for node in cell.run(10.0).nodes.values()} == {formats.OLDEST}
 
 
-def test_node_that_returns_with_the_first_release_is_refused_with_a_reason() -> None:
+@pytest.mark.parametrize(
+    "old_format, reason, remedy",
+    [
+        (formats.OLDEST, "an earlier version", "install the same version"),
+        (formats.SEVENTH, "0.6.0 or older", "upgrade it to 0.7.0 first"),
+    ],
+)
+def test_node_that_returns_with_an_earlier_release_is_refused(old_format: int, reason: str, remedy: str) -> None:
     cell = Upgrade().settled()
     stopped = cell.nodes.pop("n3")
     assert stopped.ledger.format == formats.NEWEST
+    cell.old_format = old_format
     cell.run(3.0).old.add("n3")
     cell.done["n3"].clear()
     cell.boot("n3")
     told = [one.text for one in effects_of(effects.JournalMessage, cell.run(3.0).done["n3"]) if one.code == "REFUSED"]
-    assert "earlier version" in told[0] and "install" in told[0]
+    assert reason in told[0] and remedy in told[0]
     assert not cell.nodes["n1"].ledger.members["n3"].joined
 
 

@@ -79,11 +79,3 @@ def test_node_with_an_unassigned_active_group_is_not_removed_while_it_is_in_cont
         leader_reply(apply_request("n1", "n2")).ok
         and leader_reply(apply_request("n1", "n2"), now=22.0, state="online").ok
     )
-
-
-def test_absent_node_of_unknown_version_blocks_additions_but_can_be_removed() -> None:
-    answer = leader_reply(apply_request(*ALL), away="n3", newest=formats.FIRST)
-    assert not answer.ok and answer.text.startswith("n3: no heartbeat received yet")
-    assert leader_reply(apply_request("n1", "n2"), away="n3", newest=formats.FIRST).ok
-    assert leader_reply(apply_request("n1", "n2", "n4"), away="n3", newest=formats.FIRST).ok
-    assert leader_reply(apply_request(*ALL), away="n3").ok

@@ -7,6 +7,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from sundog.config.model import DiskHolder, NodeSpec
+from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import GroupEntry, Ledger, Member
 from sundog.core.messages import effects, events, frames
 from sundog.core.messages.effects import VoteState
@@ -279,7 +280,7 @@ def test_replaced_boot_is_recognised_from_the_stored_ledger() -> None:
 def test_non_voting_former_leader_waits_its_turn_after_a_restart(alone_s: float) -> None:
     """Otherwise it would compete with the first candidate that it hears, and neither would be elected in time."""
     ballot = (5, "n3/n3.1")
-    ledger = Ledger(version=7, voters={"n1": "n1.1", "n2": "n2.1"})
+    ledger = Ledger(version=7, voters={"n1": "n1.1", "n2": "n2.1"}, format=formats.NEWEST)
     stored = VoteState(
         store_id="n3.1",
         highest_ballot=ballot,

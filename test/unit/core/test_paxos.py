@@ -7,6 +7,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from sundog.config.model import Cluster, DiskHolder, NodeSpec, Timing
+from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.member.membership import Membership
 from sundog.core.messages.effects import Effect, Send, VoteState, WriteDisk
@@ -43,7 +44,7 @@ class Voters:
         self.voting = {name: self.started(name, 1) for name in names}
         self.slots: dict[str, dict[str, Block]] = {name: {} for name in self.cluster.holders}
         self.under_way: list[tuple[str, Effect]] = []
-        self.chosen: dict[int, Ledger] = {0: Ledger()}
+        self.chosen: dict[int, Ledger] = {0: Ledger(format=formats.OLDEST)}
         self.proposed: list[Ledger] = []
         self.forgotten = 1
         self.chance: Random | None = None  # the source of random changes of voters, if there are any

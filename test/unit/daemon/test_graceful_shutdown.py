@@ -286,7 +286,7 @@ def test_shutdown_waits_for_a_group_with_blocking_processes(tmp_path: Any, monke
         node = await wait_until_online(cluster, "n1")
         users = ["process 312 (sh) of ann sits in /tank"]
         node.smf.holders = lambda group, name: users  # type: ignore[method-assign]
-        await cluster.until(lambda: node.run.node.ledger.format > 1)
+        await cluster.until(lambda: len(node.run.node.ledger.members) == len(cluster.machines))
         node.smf.disabled = [True]
         node.terminate()
         await cluster.until(lambda: "END-WAITS" in {entry["code"] for entry in node.run.journal.last(100)})
@@ -305,7 +305,7 @@ def test_svcadm_enable_cancels_a_shutdown_that_waits_for_blocking_processes(tmp_
     async def scene(cluster: ThreeNodes) -> None:
         node = await wait_until_online(cluster, "n1")
         node.smf.holders = lambda group, name: ["process 312 (sh) of ann sits in /tank"]  # type: ignore[method-assign]
-        await cluster.until(lambda: node.run.node.ledger.format > 1)
+        await cluster.until(lambda: len(node.run.node.ledger.members) == len(cluster.machines))
         node.smf.disabled = [True]
         node.terminate()
         await cluster.until(lambda: "END-WAITS" in {entry["code"] for entry in node.run.journal.last(100)})

@@ -19,7 +19,7 @@ def test_drain_ends_when_its_time_expires(tmp_path: Any) -> None:
     async def scene(cluster: ThreeNodes) -> None:
         await wait_until_online(cluster, "n1")
         three = cluster["n3"]
-        await cluster.until(lambda: three.run.node.ledger.format > 1)
+        await cluster.until(lambda: len(three.run.node.ledger.members) == len(cluster.machines))
         assert (await three.ask(op="maintain", request="suspend", node="n1", for_s=300, **AUTHOR_FIELDS))["ok"]
         await cluster.until(lambda: cluster.owner() == "n2")
         rows = (await cluster["n1"].ask(op="status"))["status"]["maintenance"]
@@ -39,7 +39,7 @@ def test_disabled_coordinator_keeps_running_for_a_suspended_group_that_may_fail_
 
     async def scene(cluster: ThreeNodes) -> None:
         one = await wait_until_online(cluster, "n1")
-        await cluster.until(lambda: cluster["n3"].run.node.ledger.format > 1)
+        await cluster.until(lambda: len(cluster["n3"].run.node.ledger.members) == len(cluster.machines))
         assert (await cluster["n3"].ask(op="maintain", request="suspend", for_s=300, fail_over=True, **AUTHOR_FIELDS))[
             "ok"
         ]
@@ -63,7 +63,7 @@ def test_coordinator_that_has_not_yet_received_a_suspension_does_not_stop_the_gr
 
     async def scene(cluster: ThreeNodes) -> None:
         await wait_until_online(cluster, "n1")
-        await cluster.until(lambda: cluster["n3"].run.node.ledger.format > 1)
+        await cluster.until(lambda: len(cluster["n3"].run.node.ledger.members) == len(cluster.machines))
         leader = cluster[cluster["n3"].run.node.leader]
         owner = cluster["n2" if leader.name == "n1" else "n1"]
         await leader.ask(op="request", request="move", group="web", node=owner.name)

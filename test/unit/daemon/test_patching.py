@@ -9,7 +9,6 @@ from sundog import resource
 from sundog._missing_facet import MissingFacet
 from sundog.cli import main as cli
 from sundog.core.group.readiness import WARNING, Finding
-from sundog.core.ledger import formats
 from sundog.daemon._readiness import standby_readiness
 from sundog.errors import SundogError
 from sundog.monitord.health_state import BAD, ProbeResult
@@ -33,7 +32,9 @@ THREE = build_source(3, a="[n1, n2, n3]", b="[n2, n3, n1]", c="[n3, n2, n1], fai
 
 
 async def settle(cluster):
-    await cluster.until(lambda: all(one.run.node.ledger.format == formats.NEWEST for one in cluster.machines), 60)
+    await cluster.until(
+        lambda: all(len(one.run.node.ledger.members) == len(cluster.machines) for one in cluster.machines), 60
+    )
     await asyncio.sleep(10)
     for machine in cluster.machines:
         machine.smf.packages.offered = 2

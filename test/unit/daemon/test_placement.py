@@ -29,7 +29,7 @@ async def run_documented_task(cluster, heading):
 
 async def apply_and_wait(cluster, text):
     await wait_until_online(cluster, "n1")
-    await cluster.until(lambda: cluster["n3"].run.node.ledger.format > 1)
+    await cluster.until(lambda: len(cluster["n3"].run.node.ledger.members) == len(cluster.machines))
     answer = await cluster["n3"].ask(op="apply", source=text)
     assert answer["ok"], answer
     await cluster.until(lambda: all(one.run.node.cluster.source == text for one in cluster.machines))

@@ -12,7 +12,9 @@ SOURCE = SHAPES["three nodes"]
 
 async def wait_for_groups(cluster):
     await cluster.until(lambda: cluster.is_online("web", "n1") and cluster.is_online("db", "n3"))
-    await cluster.until(lambda: all(one.run.node.ledger.format > 2 for one in cluster.machines))
+    await cluster.until(
+        lambda: all(len(one.run.node.ledger.members) == len(cluster.machines) for one in cluster.machines)
+    )
 
 
 def test_check_that_fails_while_smf_runs_the_stop_method_starts_no_recovery(tmp_path):

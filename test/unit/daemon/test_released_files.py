@@ -5,6 +5,8 @@ ran that commit, and the first 160 KiB of its quorum disk. n1 was the leader. It
 offline and online again, and went to n2 when the coordinator of n1 was disabled.
 """
 
+import asyncio
+import shutil
 import tarfile
 from pathlib import Path
 
@@ -16,6 +18,7 @@ from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import ONLINE, STARTING
 from sundog.daemon._vote_file.boot_identity import load_stored_state
 from sundog.daemon._vote_file.vote_store import VoteStore
+from sundog.daemon.config import node_name_and_key
 from sundog.daemon.config.bundle_store_and_transfer import BundleStore
 from sundog.daemon.quorum.device_locations_file import QuorumDeviceRegistry
 from sundog.incident import queries
@@ -24,6 +27,7 @@ from sundog.net.key_files import load_key
 from sundog.quorum.disk.client import QuorumDiskClient
 from sundog.resource import parameters
 from unit.compatibility.releases import COMMITS
+from virtual.cluster import run_cluster
 
 ARCHIVES = Path(__file__).parents[2] / "data/released"
 
@@ -125,3 +129,33 @@ def test_journal_is_continued(host: Path) -> None:
     journal.add("TEST", "notice", "one more")
     assert journal.last(1)[0]["text"] == "one more"
     journal.close()
+
+
+@pytest.mark.slow
+def test_stopped_cluster_starts(host: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """n2 has lost its files, so the group and the voters can come only from the archive."""
+    key = load_key(str(host / "etc/sundog/key"))
+    monkeypatch.setattr(node_name_and_key, "load_key", lambda path: key)
+    disk = QuorumDiskClient(str(host / "disk"), "site", ("n1", "n2"), "n1", key)
+    blocks = {block.writer: block for block in disk.exchange(None)}
+    disk.close()
+    before = VoteStore(str(host / "var/sundog/ledger")).load().ledger
+
+    async def scene(cluster):
+        shutil.copytree(host / "var/sundog", cluster["n1"].paths.var, dirs_exist_ok=True)
+        cluster.device("disk1").blocks = dict(blocks)
+        cluster.device("disk1").store_id = disk.store_id
+        cluster["n1"].boot()
+        if before.format < formats.OLDEST:
+            await asyncio.sleep(60)
+            status = await cluster["n1"].sundog("status")
+            assert "n1 waits until it hears that version or a later one from n2;" in " ".join(status.out.split())
+            assert cluster.device("disk1").blocks == blocks and not cluster.owner("tcp")
+        cluster["n2"].boot()
+        await cluster.until(lambda: cluster.is_online("tcp"), 120)
+        await cluster.until(lambda: cluster["n2"].run.node.ledger.format == formats.NEWEST)
+        assert cluster.entry("n1", "tcp").epoch > before.groups["tcp"].epoch
+        assert not any(machine.resets for machine in cluster.machines)
+
+    source = (host / "etc/sundog/cluster.yaml").read_text(encoding="utf-8")
+    run_cluster(host / "virtual", source, scene, boots=False)

@@ -73,7 +73,9 @@ def test_a_power_cut_is_a_failover_and_a_switchover_is_planned(tmp_path, monkeyp
 def test_every_node_reports_the_standbys_as_the_leader_sees_them(tmp_path, capsys):
     async def scene(cluster):
         await cluster.until(lambda: cluster.entry("n1").state == "online" and cluster.entry("n1").owner == "n1")
-        await cluster.until(lambda: all(one.run.node.ledger.format > 2 for one in cluster.machines))
+        await cluster.until(
+            lambda: all(len(one.run.node.ledger.members) == len(cluster.machines) for one in cluster.machines)
+        )
         assert (await cluster["n3"].ask(op="maintain", request="suspend", node="n2", reason="patching"))["ok"]
         for node in ("n1", "n2", "n3"):
             (web,) = (await cluster[node].ask(op="availability"))["groups"]

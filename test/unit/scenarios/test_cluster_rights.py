@@ -6,7 +6,6 @@ from pathlib import Path
 import pytest
 
 from sundog import resource, runtime
-from sundog.core.ledger import formats
 from sundog.daemon._clients import caller_rights
 from virtual import shapes
 from virtual.cluster import run_cluster
@@ -33,7 +32,7 @@ def play(tmp_path, monkeypatch):
                 machine.smf.accounts.held["ann"] = list(authorisations)
             cluster.boot()
             await cluster.until(lambda: cluster.is_online("web", "n1") and cluster["n2"].is_member, 120)
-            await cluster.until(lambda: cluster["n1"].run.node.ledger.format == formats.NEWEST)
+            await cluster.until(lambda: len(cluster["n1"].run.node.ledger.members) == len(cluster.machines))
             await scene(cluster, *cluster.machines)
 
         run_cluster(tmp_path, SOURCE, begin, types={**resource.parameters(), "zone": ZoneWithoutFile}, boots=False)

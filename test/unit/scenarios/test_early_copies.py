@@ -4,7 +4,6 @@ import asyncio
 
 import pytest
 
-from sundog.core.ledger import formats
 from virtual import threads, two_sites
 from virtual.site import VirtualSite, scenario
 
@@ -115,18 +114,6 @@ def test_group_follows_a_service_without_its_pool_and_restarts_it(tmp_path):
     site.sh("n1", "sundog resume")
     site.await_owner("n2")
     assert site.events == RESTARTED
-
-
-@scenario
-def test_group_does_not_follow_it_while_a_node_may_run_an_earlier_release(tmp_path, monkeypatch):
-    monkeypatch.setattr(formats, "NEWEST", formats.SEVENTH)
-    site = make_shop(tmp_path)
-    site.sh("n1", "sundog suspend --for 1h --reason work")
-    site["n1"].resource("shop", "store").is_active = False
-    site.start_by_hand("n2", "store")
-    site.sh("n1", "sundog resume")
-    threads.sleep(90)
-    assert site.events == []
 
 
 @pytest.mark.parametrize("pause_s", [0, 30])

@@ -3,7 +3,6 @@
 import pytest
 
 from sundog.core.group.readiness import ERROR, Finding
-from sundog.core.ledger import formats
 from sundog.kinds import Activity
 from sundog.monitord.health_state import BAD, ProbeResult
 from virtual import threads
@@ -182,11 +181,9 @@ def test_restart_of_the_owners_coordinator_after_a_move_by_hand_records_no_failu
     site.until("it runs on its owner again", lambda: site.count_starts("app") == [2, 0, 0], 60)
 
 
-@pytest.mark.parametrize("case", ["two nodes", "drained", "with a server", "earlier format"])
+@pytest.mark.parametrize("case", ["two nodes", "drained", "with a server"])
 @scenario
-def test_group_stays_if_it_could_not_adopt_everything(tmp_path, monkeypatch, case):
-    if case == "earlier format":
-        monkeypatch.setattr(formats, "NEWEST", formats.SIXTH)
+def test_group_stays_if_it_could_not_adopt_everything(tmp_path, case):
     site = Shop(tmp_path)
     if case == "drained":
         site.sh("n1", "sundog node drain n2 --reason repair")
@@ -340,17 +337,6 @@ def apply_address_of_other_node(site, tmp_path):
     site.run("n1", f"sundog apply --yes --no-check {tmp_path}/bad.yaml")
     site.await_report()
     site.cluster.network.draw_delay = lambda: 0.05
-
-
-@scenario
-def test_former_address_starts_late_while_versions_are_mixed(tmp_path, monkeypatch):
-    """Before format 8, the ledger does not say which address a stray has."""
-    monkeypatch.setattr(formats, "SHOWN", {**formats.SHOWN, "/format": str(formats.SEVENTH)})
-    monkeypatch.setattr(formats, "NEWEST", formats.SEVENTH)
-    site = Shop(tmp_path)
-    apply_address_of_other_node(site, tmp_path)
-    site.run("n1", f"sundog apply --yes --no-check {tmp_path}/good.yaml")
-    site.until("recovery has started the address", lambda: site["n1"].resource("shop", "vip").has_started, 5)
 
 
 @pytest.mark.parametrize("layout_s", [0, 0.6, 20], ids=["slow ledger", "slow standby", "very slow standby"])

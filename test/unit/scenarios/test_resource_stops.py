@@ -41,7 +41,7 @@ def play(tmp_path, scene, source=SOURCE):
     async def begin(cluster):
         cluster.invariants = EffectInvariants(cluster)
         await cluster.until(lambda: cluster.is_online("web", "n1"))
-        await cluster.until(lambda: cluster["n1"].run.node.ledger.format == formats.NEWEST)
+        await cluster.until(lambda: len(cluster["n1"].run.node.ledger.members) == len(cluster.machines))
         await sleep(3)
         await scene(cluster, cluster["n1"], cluster["n2"])
 

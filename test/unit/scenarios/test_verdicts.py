@@ -6,7 +6,6 @@ from pathlib import Path
 import pytest
 
 from sundog.core.cause import codes
-from sundog.core.ledger import formats
 from sundog.core.recovery._rounds import Rounds
 from sundog.monitord.health_state import BAD, GOOD, UNKNOWN, ProbeResult
 from sundog.unavailability import Unavailability
@@ -95,17 +94,16 @@ async def suspend_the_failed_resource(cluster):
 
 
 @pytest.mark.parametrize(
-    ("script", "ledger_format"),
+    "script",
     [
-        pytest.param(restart_the_coordinator, formats.FOURTH, marks=pytest.mark.full),
-        (restart_the_coordinator, formats.NEWEST),
-        (repair_a_dependency_that_hides_a_failure, formats.NEWEST),
-        (stay_inconclusive_after_a_restart, formats.NEWEST),
-        (apply_a_change_that_does_not_help, formats.NEWEST),
-        pytest.param(suspend_the_failed_resource, formats.NEWEST, marks=pytest.mark.full),
+        restart_the_coordinator,
+        repair_a_dependency_that_hides_a_failure,
+        stay_inconclusive_after_a_restart,
+        apply_a_change_that_does_not_help,
+        pytest.param(suspend_the_failed_resource, marks=pytest.mark.full),
     ],
 )
-def test_group_is_well_only_when_its_checks_pass(tmp_path, monkeypatch, script, ledger_format):
+def test_group_is_well_only_when_its_checks_pass(tmp_path, script):
     async def scene(cluster):
         await script(cluster)
         await asyncio.sleep(6)
@@ -115,7 +113,6 @@ def test_group_is_well_only_when_its_checks_pass(tmp_path, monkeypatch, script, 
         assert count(cluster, "GROUP-WELL") == 1
         assert all(outage["ended"] for outage in await list_outages(cluster))
 
-    monkeypatch.setattr(formats, "SHOWN", {**formats.SHOWN, "/format": str(ledger_format)})
     run_cluster(tmp_path, NO_STANDBY, scene)
 
 

@@ -146,7 +146,7 @@ def build_first_ledger(cluster: Cluster, survivors: Sequence[Survivor], now_us: 
     return replace(
         ledger,
         version=forced.version,
-        format=max(old.format, Feature.FORCED_QUORUM),
+        format=max(old.format, formats.OLDEST),
         forced=forced,
         members={**old.members, **ended},
         voters=_surviving_voters(cluster, ledger, survivors),

@@ -53,7 +53,7 @@ from sundog.core.lead import (
 )
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.ledger import formats
-from sundog.core.ledger._features import Feature, is_newest, supports
+from sundog.core.ledger._features import Feature, is_newest, is_obsolete, supports
 from sundog.core.ledger._node_readiness import (
     NO_OBJECTIONS,
     NodeReadiness,
@@ -100,8 +100,10 @@ def make_plan(
 ) -> PlanDraft:
     """Return the draft of the next ledger. Its version is unchanged if there is nothing to change."""
     draft = PlanDraft(ledger)
+    if is_obsolete(ledger.format):
+        draft.ledger = replace(ledger, format=formats.OLDEST)  # this node has passed core/vote/format_gate.py
     if not ledger.config_version:
-        draft.ledger = replace(ledger, config_version=1, config_digest=view.cluster.digest)
+        draft.ledger = replace(draft.ledger, config_version=1, config_digest=view.cluster.digest)
     interrupted = view.cold_start.interrupted_groups(view.cluster, ledger, view.peers)
     draft.ledger = abandoned_takeover.record_abandoned(draft.ledger, view.abandoned)
     _await_silent_sites(view, draft)

@@ -18,6 +18,7 @@ FORMAT_KEY = "/format"
 RELEASE_KEY = "/v"
 SHUTDOWN_MARK = "/leaves"
 _TRAITS_KEY = "/host"
+_GATE_MARK = "/gate"
 #: A group's name follows each of these.
 DOUBT_PREFIX = "/doubt/"
 SWITCHOVER_PREFIX = "/move/"
@@ -141,6 +142,15 @@ def encode_traits(traits: Collection[str]) -> Entries:
 def encode_shutdown(groups: Iterable[str], reason: str) -> Entries:
     """The mark also covers a node that is in no group's node list."""
     return dict.fromkeys([*groups, SHUTDOWN_MARK], reason)
+
+
+def encode_closed_gate(groups: Iterable[str], reason: str) -> Entries:
+    return {**dict.fromkeys(groups, reason), _GATE_MARK: ""}
+
+
+def is_behind_gate(not_ready: Entries) -> bool:
+    """Return whether the sender of a heartbeat waits for a later format (core/vote/format_gate.py)."""
+    return _GATE_MARK in not_ready
 
 
 def encode_unchecked(group: str) -> Entries:

@@ -14,7 +14,7 @@ from collections.abc import Iterable
 from sundog._cautions import after_drain
 from sundog.config.model import Timing
 from sundog.core.ledger import incarnation as runs
-from sundog.core.ledger._features import supports
+from sundog.core.ledger._features import is_obsolete, supports
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, GroupEntry, Ledger
 from sundog.core.member.membership import LastHeartbeat, Membership
 from sundog.core.messages.effects import Effect, ExitMisconfigured, JournalMessage
@@ -196,6 +196,13 @@ def decide_join(
     refusal = refuse_namesake(node, beat, ledger, peers, timing)
     if refusal is not None:
         return refusal
+    if is_obsolete(beat.unfit.format):
+        return Refused(
+            msg("{node} runs Sundog 0.6.0 or older, which this version does not work with", node=node),
+            msg("upgrade it to 0.7.0 first, and then to the version of the other nodes"),
+            False,
+            beat.boot_id,
+        )
     if not supports(beat.unfit.format, ledger.format):
         return Refused(
             msg("{node} runs an earlier version of Sundog, which cannot read this cluster's ledger", node=node),

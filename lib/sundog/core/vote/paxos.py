@@ -16,6 +16,7 @@ probe that renews its authority, is one more phase 2.
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 
+from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.frames import NO_BALLOT, Ballot, Block
 from sundog.core.vote import voters
@@ -148,7 +149,7 @@ class PaxosWriter:
     def inherited_ledger(self) -> Ledger:
         """Return the ledger that phase 2 must write first."""
         block = newest_block(promise.newest for promise in self.promises.values() if promise.newest is not None)
-        return block.ledger if block is not None and block.ledger is not None else Ledger()
+        return block.ledger if block is not None and block.ledger is not None else Ledger(format=formats.OLDEST)
 
     def led_at(self) -> float:
         """Return the latest time at which another leader can have sent an acknowledged probe (docs/developer/timing.md,

@@ -11,6 +11,7 @@ from sundog.core.messages.effects import Effect, JournalMessage, VoteState
 from sundog.core.messages.events import Boot, DiskReplied
 from sundog.core.messages.frames import Block
 from sundog.core.vote import device_polling, election_staggering, leader_sites, ping_tie_breaker, site_votes, voters
+from sundog.core.vote.format_gate import FormatGate
 from sundog.core.vote.paxos import PaxosWriter
 from sundog.core.vote.quorum_devices import DeviceViews
 from sundog.core.vote.voter_locator import VoterLocator
@@ -40,6 +41,9 @@ class VoterView:
         self.ledger = stored.ledger  # the newest ledger that the node knows to be chosen
         self.arbiter = ping_tie_breaker.ArbiterTracker(cluster, self.name, peers)
         self.disks = DeviceViews((), self.name, cluster.timing)
+        self.gate = FormatGate(self.name, peers)
+        self.gate.record_ledger(self.ledger)
+        self.gate.record_blocks(stored.blocks.values())
         self.locator = VoterLocator(cluster, self.ledger)
         self.locator.record_blocks(self.name, stored.blocks.values())
         self.configure(cluster)
@@ -79,6 +83,7 @@ class VoterView:
             self.configure(self._cluster)
 
     def record_device_reply(self, now: float, event: DiskReplied) -> None:
+        self.gate.record_blocks(event.blocks or ())
         self.record_blocks(event.device, event.blocks or ())
         if self.locator.record_answer(now, event.device, "" if event.blocks is None else event.store_id):
             self.configure(self._cluster)
@@ -118,6 +123,7 @@ class VoterView:
     def learn_ledger(self, ledger: Ledger) -> None:
         """Switch to a newer chosen ledger."""
         self.ledger = ledger
+        self.gate.record_ledger(ledger)
         if ledger.distrusted.get(self.name) == self.store_id and not self.distrust:
             self.distrust = msg("the cluster has found that its store has lost acknowledged writes")
             self.log_distrust()

@@ -172,7 +172,7 @@ class Voting:
         """Return when this node will become a candidate, if nothing changes until then."""
         if self.roll.distrust or self._acceptor is None or self.roll.is_removed or self.writer.phase != IDLE:
             return inf
-        if self.is_superseded:
+        if self.is_superseded or self.roll.gate.is_closed:
             return inf
         free_at = max(self._acceptor.free_at(self.run, self.writer.timeout_s), self._devices_free_at())
         return max(free_at, self.quiet_until, self._turn.ready_at, self.outside_until) + self.roll.stagger_s
@@ -201,6 +201,8 @@ class Voting:
     def _finish_phase_one(self, now: float) -> None:
         """If only our own promise is missing for a majority, give it and continue with phase 2."""
         writer = self.writer
+        if writer.phase == PREPARING and self.roll.gate.is_closed:
+            self._abandon_ballot(now, 0.0)  # this node had no ledger, and a voter has shown an obsolete one
         if writer.phase != PREPARING or not writer.has_majority_with(
             Promise(paxos.newest_block(self.blocks.values()), now, self.store_id)
         ):
@@ -310,7 +312,9 @@ class Voting:
         """
         mode = self.roll.idle.get(name, device_polling.PULSE)
         beat_s = self._timing.beat_s
-        if mode == device_polling.PULSE or name in self.note_devices:
+        if self.roll.gate.is_closed:
+            self._send_to_device(now, WriteDisk(name, 0, None))
+        elif mode == device_polling.PULSE or name in self.note_devices:
             self._write_idle_block(now, name)
         elif device_polling.should_read(mode, now, self.disks.by_name[name].read_at, self.leader_seen_at, beat_s):
             self._send_to_device(now, WriteDisk(name, 0, None))
@@ -561,7 +565,7 @@ class Voting:
         With a ping tie-breaker, a new leader first waits for the other node's leases to end, because that node may have
         taken a group without our knowledge.
         """
-        return (
+        return not self.roll.gate.is_closed and (
             not self.leads
             or now >= self.led_at + self.roll.ledger.wait_s(self._timing)
             or not voters.has_vote(self.electorate(), voters.ARBITER, voters.PING)

@@ -100,6 +100,13 @@ def explain_no_leader(daemon: QuorumContext) -> str:
         return ""
     if daemon.rollout.exclusion_reason:
         return daemon.rollout.exclusion_reason
+    if awaited := daemon.node.gate.list_awaited_nodes():
+        return msg(
+            "the ledger is from before Sundog 0.7.0, so {node} waits until it hears that version or a later one from "
+            "{nodes}; start or upgrade each one, or see 'sundog quorum force --help' if one is lost",
+            node=daemon.name,
+            nodes=", ".join(awaited),
+        )
     if others := daemon.node.list_other_side(daemon.loop.time()):
         return msg(
             "{node} has no heartbeat link to {nodes}, which continue without it",
@@ -166,6 +173,8 @@ def _can_elect_leader(daemon: QuorumContext) -> bool:
     """Return whether a majority of the voters answers, and during a change also a majority of the new voters."""
     ledger = daemon.node.ledger
     if not ledger.voters or daemon.rollout.exclusion_reason or daemon.node.list_other_side(daemon.loop.time()):
+        return False
+    if daemon.node.gate.is_closed:
         return False
     missing = set(list_missing_votes(daemon))
     missing.update(name for name in ledger.next_voters if name not in ledger.voters and not _is_heard(daemon, name))

@@ -34,7 +34,7 @@ class Operator:
         def has(run):
             ledger = run.node.ledger
             return (
-                ledger.format > 1
+                ledger.version > 0
                 and run.daemon.rollout.version == version
                 and len(ledger.members) == 3
                 and [one.state for one in ledger.groups.values()].count("online") == len(run.node.cluster.groups)

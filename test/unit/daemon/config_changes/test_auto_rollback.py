@@ -39,13 +39,11 @@ async def wait_for_format(cluster, number):
     await cluster.until(lambda: all(one.run.node.ledger.format == number for one in cluster.machines), 60)
 
 
-@pytest.mark.parametrize("format", [formats.SECOND, formats.THIRD])
-def test_failed_interactive_change_is_rolled_back_and_can_be_corrected(play, monkeypatch, format):  # noqa: F811
-    monkeypatch.setattr(formats, "NEWEST", format)
+def test_failed_interactive_change_is_rolled_back_and_can_be_corrected(play, monkeypatch):  # noqa: F811
     monkeypatch.setattr(verification, "STEADY_S", 0.0)
 
     async def scene(cluster, ann):
-        await wait_for_format(cluster, format)
+        await wait_for_format(cluster, formats.NEWEST)
         assert (await ann.run_command("group", "move", "web", "--node", "n2"))[0] == 0
         attempts = []
         file = cluster.tmp_path / "new" / "cluster.yaml"
@@ -57,7 +55,7 @@ def test_failed_interactive_change_is_rolled_back_and_can_be_corrected(play, mon
         assert status == 1 and "configuration 2 was rolled back: group web2: failed on n2" in " ".join(text.split())
         entry = cluster["n3"].run.node.ledger.groups["web2"]
         assert (entry.state, entry.owner, entry.failures, entry.probation) == ("online", "n2", (), "")
-        assert attempts == ["n2"] or format == formats.SECOND
+        assert attempts == ["n2"]
         # An operator who now rolls back by habit must not get the broken configuration again.
         await ann.wait_for_version(3)
         assert "2, has failed" in (await ann.run_json("rollback", "--yes", on="n1")).get("error", "")

@@ -6,9 +6,6 @@ import pytest
 
 from sundog.config import size_limits
 from sundog.config.membership_edits import without_node
-from sundog.core.ledger import formats
-from sundog.daemon.config_changes import node_removal
-from unit.core.earlier_leader import forget_requests
 from unit.daemon.config_changes.operator import play  # noqa: F401
 
 pytestmark = pytest.mark.slow
@@ -61,58 +58,12 @@ def test_a_removal_that_cannot_finish_is_refused_before_anything_moves(play):  #
     play(scene)
 
 
-@pytest.fixture
-def earlier_leader(monkeypatch):
-    monkeypatch.setattr(formats, "NEWEST", formats.SECOND)
-    forget_requests(monkeypatch, "depart", "stay")
-
-
-def test_under_an_earlier_leader_one_request_removes_a_node_although_its_client_has_gone(play, earlier_leader):  # noqa: F811
-    async def scene(cluster, ann):
-        await cluster.until(lambda: len(ledger(cluster).voters) == 3 and all(ledger(cluster).voters.values()), 30)
-        request = asyncio.ensure_future(cluster["n3"].ask(op="apply", source=without_node(cluster.text(), "n1")))
-        await cluster.until(lambda: ledger(cluster).config_version > 1, 30)
-        request.cancel()
-        await cluster.until(lambda: cluster["n3"].run.daemon.rollout.version == 3, 60)
-        assert set(ledger(cluster).members) == set(ledger(cluster).voters) == {"n2", "n3"}
-
-    play(scene)
-
-
-def test_a_client_that_repeats_its_request_while_a_node_is_leaving_removes_it(play, earlier_leader, monkeypatch):  # noqa: F811
-    monkeypatch.setattr(node_removal.RemovalDeadline, "has_passed", lambda self: True)
-
-    async def scene(cluster, ann):
-        request = {"op": "apply", "source": without_node(cluster.text(), "n1")}
-        answer = await cluster["n3"].ask(**request, base_version=1)
-        assert list(answer["leaving"]) == ["n1"] and answer["version"] == 2
-        while answer.get("leaving"):
-            await asyncio.sleep(0.2)
-            answer = await cluster["n3"].ask(**request, base_version=answer["version"])
-        assert answer["ok"] and answer["version"] == 3 and set(ledger(cluster).members) == {"n2", "n3"}
-
-    play(lambda cluster, ann: asyncio.wait_for(scene(cluster, ann), 90))
-
-
-def test_under_an_earlier_leader_a_rollback_skips_the_step_of_a_removal(play, earlier_leader):  # noqa: F811
-    async def scene(cluster, ann):
-        status, text = await ann.run_command("apply", ann.file(without_node(cluster.text(), "n1")), "--yes")
-        assert status == 0 and "no tie-breaker: if n2 or n3 fails" in text and ledger(cluster).config_version == 3
-        assert "only a step of the removal of n1" in (await ann.run_json("rollback", 2, "--yes"))["error"]
-        assert "earlier version" in (await ann.run_json("node", "replace", "n2", "--no-invite"))["error"]
-        assert (await ann.run_json("rollback", "--yes"))["restored"] == 1
-
-    play(scene)
-
-
-@pytest.mark.parametrize("newest, limit", [(formats.SECOND, "256 KiB"), (formats.NEWEST, "4 MiB")])
-def test_coordinator_refuses_configuration_too_large_for_a_node(play, monkeypatch, newest, limit):  # noqa: F811
-    monkeypatch.setattr(formats, "NEWEST", newest)
-    size = size_limits.EARLIER_FILE_BYTES if newest == formats.SECOND else size_limits.MAX_FILE_BYTES
+def test_coordinator_refuses_configuration_too_large_for_a_node(play):  # noqa: F811
+    size = size_limits.MAX_FILE_BYTES
 
     async def scene(cluster, ann):
         answer = await cluster["n3"].ask(op="apply", source=cluster.text().ljust(size, "#") + "\n")
-        assert not answer["ok"] and f"larger than {limit}" in answer["error"]
+        assert not answer["ok"] and "larger than 4 MiB" in answer["error"]
         assert ledger(cluster).config_version == 1
 
     play(scene)

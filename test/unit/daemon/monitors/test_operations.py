@@ -30,7 +30,11 @@ def test_any_node_answers_for_the_cluster_and_a_suspension_expires(tmp_path, mon
     async def scene(cluster):
         three = cluster["n3"]
         await cluster.until(
-            lambda: cluster.is_online() and three.run.node.ledger.format > 1 and len(three.run.daemon.members()) == 3,
+            lambda: (
+                cluster.is_online()
+                and len(three.run.node.ledger.members) == len(cluster.machines)
+                and len(three.run.daemon.members()) == 3
+            ),
             30,
         )
         owner = cluster.owner()

@@ -74,7 +74,11 @@ class ScriptedService:
 @asynccontextmanager
 async def replicated_group(cluster):
     """Replace the group's resource by a replica whose data is on n2, and yield the services by node."""
-    await cluster.until(lambda: all(one.run.node.ledger.format >= 3 and cluster.owner() for one in cluster.machines))
+    await cluster.until(
+        lambda: all(
+            len(one.run.node.ledger.members) == len(cluster.machines) and cluster.owner() for one in cluster.machines
+        )
+    )
     reply = await cluster["n1"].ask(
         op="apply", source=cluster.text().replace(APP, REPLICA).replace("web:", "shop:"), stop=True
     )

@@ -47,6 +47,7 @@ def quorum_reply(
         find_device_refusal=lambda device: "",
         node=SimpleNamespace(
             leader=None,
+            gate=SimpleNamespace(is_closed=False, list_awaited_nodes=list),
             ledger=ledger,
             voting=voting,
             list_other_side=lambda now: [],
