@@ -3,7 +3,7 @@
 SMF methods import this module at every start, so it imports little.
 """
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Mapping
 from collections.abc import Set as AbstractSet
 from functools import cache
 from typing import Any
@@ -38,18 +38,6 @@ class PluginType:
     SINCE: int | None = None
     #: The format that introduced each later key.
     KEYS_SINCE: Mapping[str, int] | None = None
-    #: In a type without SINCE and KEYS_SINCE, the settings that need format 3, each as "KEY" or "KEY: VALUE".
-    FORMAT_3_KEYS: tuple[str, ...] = ()
-    #: The same for format 4.
-    FORMAT_4_KEYS: tuple[str, ...] = ()
-
-    def list_format_3_keys(self, params: Any) -> Iterable[str]:
-        """In a type without SINCE and KEYS_SINCE, return the settings in `params` that need format 3."""
-        return ()
-
-    def list_format_4_keys(self, params: Any) -> Iterable[str]:
-        """In a type without SINCE and KEYS_SINCE, return the settings in `params` that need format 4."""
-        return ()
 
     # The machinery, which a type cannot replace
 

@@ -4,13 +4,7 @@ Version 0.7.0 takes them for operations and traits. Ignoring one would silently 
 for a second copy, so `Family.module` refuses the type.
 """
 
-_COMMON = {
-    "NEWER_KEYS": "FORMAT_3_KEYS",
-    "newer_keys": "list_format_3_keys",
-    "format_4_keys": "list_format_4_keys",
-}
 RESOURCE = {
-    **_COMMON,
     "ASKS_ALONE": "HAS_UNSHARED_PROBE",
     "CARRIES": "MAY_STORE_PROGRAMS",
     "CLUSTER_WIDE": "IS_CLUSTER_WIDE",
@@ -55,7 +49,6 @@ RESOURCE = {
     "upgrade_lines": "list_upgrade_commands",
 }
 MONITOR = {
-    **_COMMON,
     "COMPARED": "IS_COMPARED_WITH_PEERS",
     "INSPECT": "INSPECT_COMMAND",
     "ask": "probe",
@@ -65,7 +58,6 @@ MONITOR = {
     "objection": "find_key_conflict",
 }
 FENCE = {
-    **_COMMON,
     "BARS": "BLOCKS_DISK_ACCESS",
     "BY_HAND": "IS_MANUAL",
     "HYPERVISOR": "IS_HYPERVISOR",
@@ -77,7 +69,6 @@ FENCE = {
     "takes_s": "get_needed_time_s",
 }
 ALERT = {
-    **_COMMON,
     "conflict": "find_key_conflict",
     "hint": "describe_receiver_setup",
 }

@@ -31,12 +31,6 @@ MUTANTS = (
     Mutant(LINKS, ".items() if link in self._sockets]", ".items()]", FRAMES + "test_serial_line_carries_no_envelope"),
     Mutant(
         LINKS,
-        "and supports(self.ledger_format, Feature.FORWARDING)",
-        "",
-        FRAMES + "test_nothing_is_forwarded_in_the_format_of_version_0_5_0",
-    ),
-    Mutant(
-        LINKS,
         "frame.sender, None, datagram",
         "frame.sender, frame.sender, datagram",
         FRAMES + "test_two_hosts_of_one_name_stay_two_runs_behind_one_forwarder",

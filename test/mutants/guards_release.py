@@ -119,18 +119,6 @@ MUTANTS = (
     ),
     Mutant(
         "daemon/config_changes/plan",
-        "not supports(plan.ledger.format, Feature.RESOURCE_RELEASES)",
-        "False",
-        "scenarios/test_release.py::test_nothing_is_released_or_stopped_while_versions_are_mixed",
-    ),
-    Mutant(
-        "daemon/operations/configuration",
-        "raise refuse_mixed_versions()",
-        "pass",
-        "scenarios/test_release.py::test_nothing_is_released_or_stopped_while_versions_are_mixed",
-    ),
-    Mutant(
-        "daemon/config_changes/plan",
         "(*kept, *beneath)",
         "kept",
         "scenarios/test_release.py::test_rollback_keeps_an_adopted_group_that_runs_after_one_that_stops",

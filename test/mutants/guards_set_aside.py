@@ -21,12 +21,6 @@ MUTANTS = (
     ),
     Mutant(
         CHANGES,
-        "supports(ledger.format, Feature.VOTES_SET_ASIDE)",
-        "True",
-        UNIT + "test_a_vote_is_set_aside_only_if_every_node_knows_that_record",
-    ),
-    Mutant(
-        CHANGES,
         "ledger.admitted_voters.get(name)):",
         "ledger.voters.get(name)):",
         UNIT + "test_a_voter_that_is_set_aside_delays_no_removal_of_another",

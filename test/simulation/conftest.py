@@ -2,7 +2,7 @@
 
 import pytest
 
-from sundog.core.ledger._features import Feature
+from sundog.core.group.group_agent import GroupAgent
 
 
 @pytest.fixture
@@ -11,4 +11,11 @@ def stops_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
 
     After a failed start it does that too. This fixture gets the same reports from a group that has been online.
     """
-    monkeypatch.setattr(Feature, "UNHEALTHY_REPORTS", 99)
+    handle_group_failed = GroupAgent.handle_group_failed
+
+    def handle_as_failed_start(agent, now, event):
+        with monkeypatch.context() as patch:
+            patch.setattr(GroupAgent, "_has_resource", lambda *_: False)
+            return handle_group_failed(agent, now, event)
+
+    monkeypatch.setattr(GroupAgent, "handle_group_failed", handle_as_failed_start)

@@ -28,7 +28,6 @@ from sundog.config.diff import diff, resources_to_stop
 from sundog.config.model import Cluster
 from sundog.config.shared_pools import link_groups
 from sundog.core.group import exclusive_resources
-from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import OFFLINE, Ledger
 from sundog.core.messages import effects, request_codec
 from sundog.core.messages.effects import Effect
@@ -373,7 +372,6 @@ class World(WorldView):
         for group in machine.cluster.groups.values():
             if machine.smf is not None and not machine.smf.is_up_to_date(group):
                 machine.smf.add(group)
-        machine.holders.update(machine.cluster.holders)
         machine.timing = machine.cluster.timing
         machine.handle_event(Configured(machine.cluster, effect.version))
 
@@ -384,9 +382,8 @@ class World(WorldView):
         """
         change = diff(self.known_cluster(machine), new)
         spreads = machine.timeout_s is None and machine.stored.ledger.timeouts is not None
-        live = change.changed if machine.node.ledger.format >= formats.THIRD else change.extended
         replaced = {*change.removed, *change.changed} - {
-            name for name in live if exclusive_resources.holds_all(machine.node.ledger, new.groups[name])
+            name for name in change.changed if exclusive_resources.holds_all(machine.node.ledger, new.groups[name])
         }
         return (
             machine.key not in self.lagging

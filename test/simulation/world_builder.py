@@ -31,7 +31,6 @@ from sundog.config.model import (
     ZooKeeperHolder,
 )
 from sundog.config.sections.placement import with_node_sites
-from sundog.core.ledger import formats
 from sundog.core.vote import voters
 from sundog.resource.dataset import DatasetName
 
@@ -155,18 +154,12 @@ class WorldBuilder:
         devices = {name: site_of[name] for name in self.cluster.holders}
         self.cluster = with_node_sites(replace(self.cluster, nodes=nodes, device_sites=devices, site_failover=failover))
         self.wire.wan_s = {(one, other): wan_s for one in nodes for other in nodes if site_of[one] != site_of[other]}
-        self._declare_format("site", formats.FOURTH)
         return self
 
     def manual_nodes(self: Builder, group: str, *nodes: str) -> Builder:
         changed = replace(self.cluster.groups[group], manual_nodes=nodes)
         self.cluster = replace(self.cluster, groups={**self.cluster.groups, group: changed})
-        self._declare_format(f"groups.{group}.manual_nodes", formats.FOURTH)
         return self
-
-    def _declare_format(self, setting: str, since: int) -> None:
-        """Record the format of a setting, as the parser does."""
-        self.cluster = replace(self.cluster, setting_formats={**self.cluster.setting_formats, setting: since})
 
     def recovery(
         self: Builder, window_s: float = 3600.0, on_stop_failed: str = "fence", fencing: str = "required"

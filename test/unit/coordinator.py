@@ -9,8 +9,11 @@ from typing import Any
 from sundog.message_codec import restore
 
 Entry = dict[str, Any]
-#: The prefix of the reason for an aborted stop, from a coordinator that sends no `cause`.
-GIVEN_UP = "its stop was given up: "
+
+
+def aborted_stop(detail: str) -> Entry:
+    """Return the fields of a group whose stop was aborted."""
+    return {"why": f"its stop was given up: {detail}", "cause": {"code": "stop-aborted", "detail": detail}}
 
 
 def group(**changes: Any) -> Entry:
@@ -20,6 +23,8 @@ def group(**changes: Any) -> Entry:
         "epoch": 4,
         "wanted": "online",
         "why": "chosen: first in order",
+        "cause": {"code": "first-start"},
+        "serving": True,
         "resources": {"data": "online", "ip": "online"},
         "failures": [],
         **changes,
@@ -35,6 +40,8 @@ def status(**groups: Entry) -> Entry:
         "version": 12,
         "config_version": 3,
         "lease_s": 1.55,
+        "health": "ok",
+        "problems": [],
         "nodes": {
             "n1": node,
             "n2": {**node, "links": {"private": "up", "public": "down"}},
@@ -64,7 +71,6 @@ class Coordinator(socketserver.ThreadingUnixStreamServer):
         }
         self.quorum: Entry = {}
         self.by = ""
-        self.alone: dict[str, str] = {}
         self.entries: list[Entry] = []
         self.answers: dict[str, Entry] = {}  # replies by operation, which override the default ones
         self.asked: list[Entry] = []
@@ -136,12 +142,9 @@ class RequestHandler(socketserver.StreamRequestHandler):
 
     def on_method_logs(self, request: Entry) -> None:
         # Like a coordinator of an earlier release, unless a test has put a reply into `answers`.
-        self.say({"ok": False, "error": f"unknown op {request['op']!r}"})
+        self.say({"ok": False, "code": "unknown-op", "error": f"unknown op {request['op']!r}"})
 
     on_drain_status = on_method_logs
-
-    def on_standbys(self, request: Entry) -> None:
-        self.say({"ok": True, "alone": self.server.alone})
 
     def on_quorum(self, request: Entry) -> None:
         self.say({"ok": True, "quorum": self.server.quorum})
@@ -164,15 +167,18 @@ class RequestHandler(socketserver.StreamRequestHandler):
         self.on_request(request)
 
     def on_diff(self, request: Entry) -> None:
-        """Reply like a coordinator of the first release. The current reply is tested in daemon/config_changes."""
-        self.say({"ok": False, "error": "unknown op 'diff'"})
+        """Reply that at most nodes are removed. The real reply is tested in daemon/config_changes."""
+        status = self.server.status
+        removed = [name for name in status["nodes"] if name not in request.get("source", name)]
+        diff = {"refusal": None, "interrupts": False, "hosts": {}, "groups": [], "nodes_removed": removed}
+        self.say({"ok": True, "diff": {"version": status["config_version"], **diff}})
 
     def on_apply(self, request: Entry) -> None:
         self.say({"ok": True, "text": "configuration 4 is in effect", "version": 4})
 
     def on_journal(self, request: Entry) -> None:
         """Reply like an earlier version. unit/control/test_history.py tests real coordinators."""
-        self.say({"ok": False, "error": "unknown op 'journal'"})
+        self.say({"ok": False, "code": "unknown-op", "error": "unknown op 'journal'"})
 
     def on_log(self, request: Entry) -> None:
         sent = max(len(self.server.entries) - request["lines"], 0)

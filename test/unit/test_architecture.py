@@ -20,8 +20,8 @@ def test_source_tree_listing_names_every_layer() -> None:
 def test_the_table_of_formats_names_every_added_field() -> None:
     table = "".join(re.findall(r"^\|.*", (TOP / "docs/developer/formats.md").read_text(encoding="utf-8"), re.M))
     kinds = filter(dataclasses.is_dataclass, [*vars(ledger).values(), *vars(frames).values()])
-    added = {name for kind in kinds if isinstance(kind, type) for name in formats.added_fields(kind)}
-    assert added and not added - set(re.findall(r"`(\w+)`", table))
+    added = {name for kind in kinds if isinstance(kind, type) for name in formats.added_fields(kind, formats.OLDEST)}
+    assert not added - set(re.findall(r"`(\w+)`", table))
 
 
 def test_the_traced_paths_name_existing_files() -> None:

@@ -88,7 +88,7 @@ def test_a_comparison_of_formats_is_found(source):
 def test_every_feature_is_used_and_belongs_to_an_open_format():
     used = {name for source in read_sources().values() for name in re.findall(r"\bFeature\.([A-Z_]+)\b", source)}
     assert used == FEATURES.keys(), "ask for each feature with supports(ledger.format, Feature.NAME), or remove it"
-    known_formats = set(range(formats.SECOND, formats.NEWEST + 1))
+    known_formats = set(range(formats.OLDEST + 1, formats.NEWEST + 1))
     assert set(FEATURES.values()) <= known_formats, "see docs/developer/formats.md#open-a-format"
 
 
@@ -100,15 +100,6 @@ def test_only_one_module_knows_the_control_keys_of_a_heartbeat():
     assert [name for name, source in sources.items() if pattern.search(source)] == []
 
 
-def test_only_one_module_of_the_client_parses_the_sentences_of_an_earlier_coordinator():
-    client = ("cli/", "control/", "procedures/", "terminal/", "support/")
-    imports_parser = re.compile(r"from sundog\.core\.cause(\.legacy import| import .*\blegacy\b)")
-    found = [
-        name for name, source in read_sources().items() if name.startswith(client) and imports_parser.search(source)
-    ]
-    assert found == ["control/_legacy_replies.py"]
-
-
-def test_the_client_needs_the_core_only_for_those_sentences():
+def test_the_client_does_not_need_the_core():
     found = [name for name, source in read_sources().items() if name.startswith("control/") and "sundog.core" in source]
-    assert found == ["control/_legacy_replies.py"]
+    assert found == []

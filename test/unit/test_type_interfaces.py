@@ -125,7 +125,7 @@ def add_type(monkeypatch, family, **definitions):
     [
         (load_type, RESOURCES, "activity", "find_activity"),
         (load_type_or_defaults, RESOURCES, "CARRIES", "MAY_STORE_PROGRAMS"),
-        (RESOURCES.module, RESOURCES, "newer_keys", "list_format_3_keys"),
+        (RESOURCES.module, RESOURCES, "tidy", "clean_up_standby"),
         (MONITORS.module, MONITORS, "ask", "probe"),
         (load_fence_type_or_defaults, FENCES, "BARS", "BLOCKS_DISK_ACCESS"),
         (ALERTS.module, ALERTS, "conflict", "find_key_conflict"),

@@ -20,7 +20,6 @@ TITLE = "mail"
 EXAMPLE = (
     "{type: mail, to: [admins@example.com], server: mail.example.com, user: sundog, password_file: /etc/sundog/mail}"
 )
-KEYS_SINCE = {"helo": 3, "sendmail": 3}
 #: RFC 5321, 4.5.3.2.6: a client that gives up sooner after the end of the data causes duplicates.
 CONFIRMATION_S = 600.0
 LONGEST_SEND_S = CONFIRMATION_S + 60.0

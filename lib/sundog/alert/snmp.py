@@ -15,7 +15,6 @@ from sundog.messages import msg, strerror
 
 TITLE = "SNMP notification"
 EXAMPLE = "{type: snmp, server: 10.0.0.50, community_file: /etc/sundog/community}"
-KEYS_SINCE = {"engine": 3}
 NEEDS = ("pysnmp",)
 #: The boot counter of this node's own engine.
 BOOTS_FILE = "/var/sundog/snmp-boots"

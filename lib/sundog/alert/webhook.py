@@ -19,7 +19,6 @@ if TYPE_CHECKING:
 
 TITLE = "webhook"
 EXAMPLE = "{type: webhook, url: https://chat.example.com/hooks/sundog, token_file: /etc/sundog/chat}"
-KEYS_SINCE = {"format": 3, "proxy": 3, "proxy_user": 3, "proxy_password_file": 3}
 #: Statuses that concern only this message: bad request, too large, not understood.
 _STATUSES_OF_ONE_MESSAGE = (400, 413, 422)
 _REMEDIES = {

@@ -17,7 +17,6 @@ from sundog.alertd.failover_tracker import FailoverTracker
 from sundog.alertd.group_states import GroupStates, list_recovered_groups
 from sundog.alertd.incident_reader import IncidentReader
 from sundog.alertd.incident_tracker import CurrentTime, IncidentTracker
-from sundog.alertd.legacy_receipts import Receipts
 from sundog.alertd.messages import DueMessage, is_queued, ping_message
 from sundog.alertd.periodic_alerts import PeriodicAlert
 from sundog.alertd.problem_tracker import ProblemTracker
@@ -73,7 +72,6 @@ class AlertDispatcher:
         self._problems = ProblemTracker(self._folder, flapping)
         self._failovers = FailoverTracker(self._folder)
         self._patch_results = PatchResults(self._folder)
-        self._receipts = Receipts(self._folder)
         self._duty = SenderElection(now)
         self._channels: dict[str, AlertChannel] = {}
         self._periodic_alerts: dict[str, PeriodicAlert] = {}
@@ -221,9 +219,8 @@ class AlertDispatcher:
         self._added.clear()
 
     def _offer(self, due: DueMessage, now: float, wall: float) -> None:
-        names = [name for name, channel in self._channels.items() if channel.offer(due, now, wall)]
-        if due.news:
-            self._receipts.queued(due.message.incident, due.news, names, wall)
+        for channel in self._channels.values():
+            channel.offer(due, now, wall)
 
     def _sync_with_peers(self, nodes: list[str]) -> None:
         """Fetch the reports of these nodes, and drop the messages that they have delivered."""
@@ -235,15 +232,9 @@ class AlertDispatcher:
         reports = answer.get("reports", {})
         for report in reports.values():
             self._deliveries.merge(report["deliveries"])
-        # A node that has just been upgraded has receipts, and no deliveries yet.
-        legacy_receipts = [
-            receipts
-            for node, receipts in answer.get("receipts", {}).items()
-            if not reports.get(node, {}).get("deliveries")
-        ]
         states = {**self._notes.states, **self._problems.ending}
         for channel in self._channels.values():
-            channel.drop_delivered(states, self._notes.late, legacy_receipts, now)
+            channel.drop_delivered(states, self._notes.late, now)
 
     def _send_periodic(self, cluster: Cluster, status: Mapping[str, Any] | None, wall: float) -> None:
         """Set the lights and send the pings, unless a node ahead does."""
@@ -297,7 +288,6 @@ class AlertDispatcher:
             self._problems.save()
             self._failovers.save()
             self._patch_results.save()
-        self._receipts.save(self.queue)
         for channel in self._channels.values():
             channel.repeats.save()
 

@@ -296,7 +296,7 @@ class IncidentTracker:
             self._once_resolved.add(name)
         if not is_contained(incident.applications):
             self._forget_outages(list_recovered_groups(message))
-        return DueMessage(message, self._notes[name].state, note.only, _signature(incident))
+        return DueMessage(message, self._notes[name].state, note.only)
 
     def list_open(self, cluster: str) -> Iterator[DueMessage]:
         """Yield a message for each unresolved incident that has not changed since its last message."""

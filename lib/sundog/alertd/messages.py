@@ -29,7 +29,6 @@ class DueMessage(NamedTuple):
     message: Message
     state: str
     only: Sequence[str] | None = None  # the alerts that may get it; None: all
-    news: str = ""  # the incident's signature, for nodes of an earlier version (legacy_receipts.py)
 
 
 def digest(text: str) -> str:

@@ -7,7 +7,6 @@ from typing import Any
 from sundog import alert
 from sundog._interfaces.alert_type import load_alert_type
 from sundog.alert import Message
-from sundog.alertd import legacy_receipts
 from sundog.alertd.delivery_records import Deliveries
 from sundog.alertd.group_states import GroupStates
 from sundog.alertd.messages import DueMessage, add_omitted_count, is_urgent, is_wanted_by
@@ -90,14 +89,14 @@ class AlertChannel:
             self._paused_until = 0.0
             self._progress.clear()
 
-    def offer(self, due: DueMessage, now: float, wall: float) -> bool:
-        """Queue the message if this alert should get it, and return whether it was queued."""
+    def offer(self, due: DueMessage, now: float, wall: float) -> None:
+        """Queue the message if this alert should get it."""
         name = self.alert.name
         message = due.message
         wanted = is_wanted_by(self.alert, message) and (due.only is None or name in due.only)
         queued = self._queue.find(name, message.key)
         if not (wanted or self._must_follow_up(message.key) or (queued and _is_late(queued, now))):
-            return False
+            return
         evicted = self._queue.put(name, message, now, wall, due.state, self._deliveries.serial(name, message.key))
         if is_urgent(message):
             self._retry_at = 0.0
@@ -106,7 +105,6 @@ class AlertChannel:
                 f"{name}: the queue is full ({MAX_MESSAGES} messages), so this message is dropped: "
                 f"{evicted.message.subject}"
             )
-        return True
 
     def _must_follow_up(self, key: str) -> bool:
         """Return whether the receiver has an open alert for this key.
@@ -199,24 +197,15 @@ class AlertChannel:
 
     # ---- deliveries by other nodes
 
-    def drop_delivered(
-        self,
-        states: Mapping[str, str],
-        late: Collection[str],
-        peer_receipts: Collection[legacy_receipts.ReceiptTable],
-        now: float,
-    ) -> None:
+    def drop_delivered(self, states: Mapping[str, str], late: Collection[str], now: float) -> None:
         """Drop the messages that the receiver already has.
 
-        `states` and `late` are the attributes of `IncidentTracker`, and `peer_receipts` come from other nodes.
+        `states` and `late` are the attributes of `IncidentTracker`.
         """
         self._apply_limits(now)  # A message replaces the held ones before it, also if another node has delivered it.
         for item in self.items():
             key = item.message.key
             present = states.get(key, item.state)
-            earlier = {legacy_receipts.delivered_state(receipt, key, item.alert) for receipt in peer_receipts} - {None}
-            if earlier & {item.state, present} or (earlier and key in late and not item.closes):
-                self._deliveries.add(item.alert, item.message, item.state)
             if self._is_delivered(item, present, key in late):
                 self.repeats.record_delivered(item.message, now)
                 self._queue.drop(item)
@@ -319,8 +308,8 @@ class AlertChannel:
         # A node that has just started knows nothing current, except that it has no quorum.
         is_current = duty.has_had_leader or bool(duty.me and message.facts.get("leaderless"))
         if is_urgent(message) and is_current:
-            return duty.urgent_wait_s(self.alert.name, bool(message.problem))
-        return duty.wait_s(self.alert.name, bool(message.problem)) if duty.is_settled(now) else float("inf")
+            return duty.urgent_wait_s(self.alert.name)
+        return duty.wait_s(self.alert.name) if duty.is_settled(now) else float("inf")
 
     def _final_message(self, item: QueuedMessage, now: float) -> Message:
         message = item.message

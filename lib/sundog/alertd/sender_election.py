@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 
 from sundog.alertd import status_report
 
-#: The time allowed for a node ahead that reports, and for one that does not (an earlier version, or no connection).
+#: The time allowed for a node ahead that reports, and for one that does not (no connection).
 TURN_S = 10.0
 UNREPORTED_TURN_S = 30.0
 LONGEST_WAIT_S = 60.0
@@ -29,11 +29,10 @@ _WATCHED = 4
 
 
 class PeerReport(NamedTuple):
-    """`report` is None if the node did not answer, or runs an earlier version."""
+    """`report` is None if the node did not answer."""
 
     report: Mapping[str, Any] | None
     asked_at: float
-    is_older: bool = False
 
     @property
     def is_working(self) -> bool:
@@ -79,9 +78,7 @@ class SenderElection:
         """Record the reply to `alert-receipts`."""
         reports = answer.get("reports", {})
         for node in asked:
-            self._peers[node] = PeerReport(
-                reports.get(node), now, node in answer.get("receipts", {}) and node not in reports
-            )
+            self._peers[node] = PeerReport(reports.get(node), now)
 
     def has_peer_with_leader(self, alert: str, now: float) -> bool:
         fresh = (peer for peer in self._peers.values() if now - peer.asked_at < STALE_S)
@@ -110,24 +107,22 @@ class SenderElection:
         ]
         return sorted({*self._order[:_WATCHED], *busy} - {self.me})
 
-    def wait_s(self, alert: str, is_problem: bool) -> float:
+    def wait_s(self, alert: str) -> float:
         """Return how long this node leaves a message to the nodes ahead of it."""
-        return min(sum(self._turn_s(node, alert, is_problem) for node in self.ahead()), LONGEST_WAIT_S)
+        return min(sum(self._turn_s(node, alert) for node in self.ahead()), LONGEST_WAIT_S)
 
-    def urgent_wait_s(self, alert: str, is_problem: bool) -> float:
+    def urgent_wait_s(self, alert: str) -> float:
         """Return `wait_s` for an urgent message. It does not wait for a node that cannot be queried."""
         peers = {node: self._peers[node] for node in self.ahead() if node in self._peers}
-        if not is_problem and any(peer.is_older for peer in peers.values()):
-            return self.wait_s(alert, is_problem)  # That version makes no claims.
         able = sum(peer.is_working and not peer.channel(alert).get("failing") for peer in peers.values())
         return min(able * URGENT_TURN_S, LONGEST_URGENT_WAIT_S)
 
-    def _turn_s(self, node: str, alert: str, is_problem: bool) -> float:
+    def _turn_s(self, node: str, alert: str) -> float:
         peer = self._peers.get(node)
         if peer is None:
             return TURN_S
         if peer.report is None:
-            return 0.0 if peer.is_older and is_problem else UNREPORTED_TURN_S
+            return UNREPORTED_TURN_S
         return TURN_S if peer.is_working and not peer.channel(alert).get("failing") else 0.0
 
     def competing_nodes(self, alert: str, now: float, is_critical: bool = False) -> list[str]:

@@ -95,11 +95,7 @@ def command(
         )
     hosts = session.facts["hosts"] = answer["hosts"]
     if groups or zones or rights:
-        session.record_change(answer.get("changed", True))  # A coordinator of an earlier version omits `changed`.
-    if named.zones and "zones" not in answer:
-        raise Failed(
-            msg("this node runs an earlier version, which cannot delegate a zone"), msg("run 'sundog upgrade'")
-        )
+        session.record_change(answer["changed"])
     failed = [node for node, result in hosts.items() if result["error"]]
     if not (failed and session.json):
         session.print_result(

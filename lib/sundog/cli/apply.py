@@ -6,21 +6,20 @@ from __future__ import annotations
 
 import os
 from pathlib import Path
-from typing import TYPE_CHECKING, cast
+from typing import TYPE_CHECKING
 
 import click
 
 from sundog import platforms, polling
 from sundog.cli.parts import completion, config_change, dialogue, export_version_comment
 from sundog.cli.parts._outage_option import outage_option
-from sundog.cli.parts.cause_codes import is_unknown_operation
 from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
 from sundog.cli.parts.comment_option import comment_option
-from sundog.cli.parts.config_change import next_boot_option, require_next_boot_support
+from sundog.cli.parts.config_change import next_boot_option
 from sundog.config.install import DIRECTORY, files_to_write, install
 from sundog.config.model import Cluster
 from sundog.config.script_files import file_bytes
-from sundog.control.client import PACEMAKER_FILE, NoDaemon, Refused
+from sundog.control.client import PACEMAKER_FILE, NoDaemon
 from sundog.directories import PRIVATE
 from sundog.errors import ConfigProblem, SundogError
 from sundog.json_types import Plain
@@ -145,8 +144,6 @@ def command(
         return
     if os.path.abspath(into) != DIRECTORY:
         raise click.UsageError(msg("--into needs a host without a running coordinator; nothing was applied"))
-    if next_boot:
-        require_next_boot_support(change)
     stop = config_change.confirm_change(session, change, file, yes)
     should_verify = config_change.is_interactive(session) if rollback is None else rollback
     answer = config_change.submit_change(
@@ -159,10 +156,6 @@ def command(
         **({"rollback": True} if should_verify else {}),
         **options,
     )
-    if should_verify and "rolled_back" not in answer:
-        dialogue.echo(
-            "sundog: " + msg("warning: the change was not verified: the coordinator runs an earlier version"), err=True
-        )
     if exported is not None and answer["version"] is not None and not answer.get("not_rolled_back"):
         try:
             export_version_comment.renew(file, answer["version"], cluster.name)
@@ -237,32 +230,10 @@ def _preview_once_started(
 def preview_change(
     session: Session, cluster: Cluster, base: int | None, check: bool, options: Plain | None = None
 ) -> ConfigurationDiff:
-    """Return the effects of applying `cluster`.
-
-    During an upgrade the coordinator may be too old to compute them. They are then estimated from its status.
-    """
-    try:
-        return config_change.request_preview(
-            session, **config_change.source_texts(cluster), base_version=base, check=check, **(options or {})
-        )
-    except Refused as refused:
-        if not is_unknown_operation(refused):
-            raise
-    status = session.control.status()
-    outdated = (
-        msg("configuration {base} is no longer active", base=base)
-        if base not in (None, status["config_version"])
-        else None
+    """Return the effects of applying `cluster`."""
+    return config_change.request_preview(
+        session, **config_change.source_texts(cluster), base_version=base, check=check, **(options or {})
     )
-    estimate: Plain = {
-        "version": status["config_version"],
-        "refusal": outdated,
-        "interrupts": False,
-        "hosts": {},
-        "groups": [],
-        "nodes_removed": [name for name in status["nodes"] if name not in cluster.nodes],
-    }
-    return cast("ConfigurationDiff", estimate)  # has only the fields that the confirmation reads
 
 
 def apply_configuration(

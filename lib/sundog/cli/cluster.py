@@ -11,9 +11,8 @@ import click
 from sundog import platforms, runtime
 from sundog.cli.group import force_option, wait_options
 from sundog.cli.parts import dialogue
-from sundog.cli.parts.cause_codes import has_older_leader, require_supported
+from sundog.cli.parts.cause_codes import require_supported
 from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut
-from sundog.control.client import Refused
 from sundog.messages import join, msg
 from sundog.procedures.group_causes import STOP_ABORTED
 from sundog.procedures.group_outcome import GoalOutcome, GroupGoal, advise_after_aborted_stop, is_restarting
@@ -169,16 +168,4 @@ def run_request(session: Session, request: str, groups: Groups, timeout: float |
 
 
 def send_request(session: Session, request: str) -> str:
-    """Send the request to the leader. Raises Failed if the leader's version does not support it."""
-    try:
-        return session.control.request(request, "", "")
-    except Refused as refused:
-        if not has_older_leader(refused):
-            raise
-        raise Failed(
-            msg("the leader runs an earlier version of Sundog, which does not support this command"),
-            msg(
-                "run 'sundog group offline GROUP' or 'sundog group online GROUP' for each group, or upgrade "
-                "the leader first"
-            ),
-        ) from refused
+    return session.control.request(request, "", "")

@@ -5,7 +5,7 @@ import click
 from sundog.cli.parts import completion, config_change
 from sundog.cli.parts._outage_option import outage_option
 from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
-from sundog.cli.parts.config_change import next_boot_option, require_next_boot_support
+from sundog.cli.parts.config_change import next_boot_option
 
 
 @click.command(epilog=EXITS)
@@ -32,6 +32,4 @@ def command(session: Session, file: str, unified: bool, check: bool, next_boot: 
     change = config_change.request_preview(
         session, **config_change.source_texts(cluster), base_version=base, check=check, **options
     )
-    if next_boot:
-        require_next_boot_support(change)
     return config_change.print_preview(session, change, unified)

@@ -91,7 +91,7 @@ def send(session: Session, cluster: str, event: str, name: str, timeout: float, 
     """
     answer = session.control.ask(op="event-send", link=cluster, event=event, id=name, by=current_user_label())
     name = session.facts["id"] = answer["id"]
-    session.record_change(answer.get("changed", True))  # A coordinator of an earlier version omits `changed`.
+    session.record_change(answer["changed"])
     try:
         text = msg("queued") if no_wait else _wait_for_result(session, cluster, event, name, timeout)
     except KeyboardInterrupt:

@@ -15,7 +15,6 @@ from sundog.cli.parts.comment_option import comment_option
 from sundog.cli.parts.completion import complete_group_zones, complete_unprotected_zones
 from sundog.cli.parts.durations import parse_seconds
 from sundog.cli.parts.group_patterns import is_pattern, match_groups
-from sundog.control._legacy_replies import code_of
 from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import Refused
 from sundog.messages import msg
@@ -494,7 +493,7 @@ def clear_all(session: Session, patterns: Sequence[str], node: str) -> None:
         try:
             outcomes[name] = GoalOutcome(True, session.control.request("clear", name, node))
         except Refused as refused:
-            outcomes[name] = GoalOutcome(False, refused.what, refused.remedy, code_of(refused))
+            outcomes[name] = GoalOutcome(False, refused.what, refused.remedy, refused.code)
         session.record_change(outcomes[name].ok and has_failures(status["groups"][name], node))
     report_all(session, "clear", outcomes)
 
@@ -525,7 +524,7 @@ def accept(session: Session, group: str) -> None:
     """
     answer = session.control.ask(op="request", request="accept", group=group, node="", by=current_user_label())
     text = answer.get("text", "")
-    session.record_change(answer.get("changed", True))  # A coordinator of an earlier version omits `changed`.
+    session.record_change(answer.get("changed", True))
     session.print_result(
         text or msg("{group}: resource identities cleared", group=group), {"ok": True, "group": group, "text": text}
     )

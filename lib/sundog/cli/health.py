@@ -18,7 +18,6 @@ from sundog.control.client import Control, NoDaemon
 from sundog.errors import SundogError
 from sundog.health.problem_codes import CRITICAL, DEGRADED, OK, SEVERITIES, STOPPED
 from sundog.language import ENGLISH, current_language
-from sundog.language.records import localise_problem
 from sundog.language.translation import translate
 from sundog.messages import join, msg
 from sundog.terminal import problems
@@ -129,14 +128,7 @@ def _wait_for_health(path: str, timeout: float, wait_s: float) -> ClusterStatus:
 
 def fetch_status(path: str, timeout: float, brief: bool = False) -> ClusterStatus:
     """Return a status that includes the health; with `brief`, only what this command prints. Raises SundogError."""
-    status = Control(path, timeout, message_ids=not brief or current_language() != ENGLISH).status(brief=brief)
-    if "health" not in status:
-        raise SundogError(
-            msg("the coordinator is of an earlier version, which reports no health"),
-            msg("restart it after the upgrade, or see 'sundog status'"),
-            code="no-health",
-        )
-    return status
+    return Control(path, timeout, message_ids=not brief or current_language() != ENGLISH).status(brief=brief)
 
 
 def plugin_line(exit_status: int, text: str) -> str:
@@ -172,7 +164,7 @@ def format_summary(status: ClusterStatus) -> str:
     if not current:
         return text
     more = " " + msg("(and {count} more)", count=len(current) - 1) if len(current) > 1 else ""
-    return translate(text + "; " + localise_problem(current[0], "message") + more)
+    return translate(text + "; " + translate(current[0]["message"]) + more)
 
 
 def performance_data(status: ClusterStatus) -> str:

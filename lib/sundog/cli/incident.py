@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, cast
 
@@ -19,10 +19,7 @@ from sundog.control.operation_table import UNSUPPORTED
 from sundog.errors import ConfigProblem, SundogError
 from sundog.incident import queries, render
 from sundog.incident.downtime_totals import KEPT_DAYS, PERIOD_DAYS
-from sundog.incident.entry_messages import is_from_earlier_release
 from sundog.incident.history_files import DIRECTORY
-from sundog.language.matching import localise
-from sundog.language.records import localise_entry
 from sundog.language.translation import translate
 from sundog.messages import msg
 from sundog.procedures import _zone_names
@@ -102,16 +99,11 @@ def list_incidents(session: Session, lines: int, planned: bool, directory: str, 
             formatting.format_clock_time(incident["began"]),
             incident["lasted"],
             _describe_with_downtime(incident["headline"], incident["groups"]),
-            _choose_translator(incident)(incident["cause"]),
+            translate(incident["cause"]),
         )
         for incident in incidents
     ]
     session.print_result(formatting.table(COLUMNS, rows) if rows else msg("no incidents are recorded"), answer)
-
-
-def _choose_translator(incident: IncidentReport) -> Callable[[str], str]:
-    """Only the entries of an earlier release, which have no IDs, are translated by their wording."""
-    return localise if any(map(is_from_earlier_release, incident.get("entries", ()))) else translate
 
 
 def _describe_with_downtime(headline: str, groups: Sequence[IncidentGroup]) -> str:
@@ -154,7 +146,7 @@ def show_incident(session: Session, incident: str, directory: str) -> None:
     details = answer["incidents"][0]
     session.print_result(
         translate(
-            details["headline"] + "\n\n" + render.render_report(details, _choose_translator(details), localise_entry)
+            details["headline"] + "\n\n" + render.render_report(details, translate, formatting.translate_entry)
         ).rstrip(),
         {"ok": True, "incident": details, "skipped": answer["skipped"], "incomplete_since": answer["incomplete_since"]},
     )

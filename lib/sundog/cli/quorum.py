@@ -221,13 +221,11 @@ def change_quorum_devices(
     """Edit and apply the active configuration, and wait until the voters in the ledger have changed accordingly."""
     from sundog.cli.local.config_file import load_active, new_warnings, parse_with_quorum_devices, require_usable_disk
     from sundog.config.fault_tolerance import missed_removal_warnings
-    from sundog.config.size_limits import require_coordinator_accepts
 
     old = load_active(session)
     new = parse_with_quorum_devices(old, edit(old.source), {*old.holders, *added} - {*removed})
     for name in added:
         require_usable_disk(new, new.holders[name])
-    require_coordinator_accepts(new.source, new.files, session.control.quorum)
     session.control.apply(new.source, dict(new.files), comment)
     session.record_change(new.source != old.source)
     for _ in polling.attempts(_CHANGE_TIMEOUT_S, _POLL_S):

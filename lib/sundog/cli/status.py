@@ -25,7 +25,6 @@ from sundog.messages import msg
 from sundog.procedures import _zone_names
 from sundog.support import direct_peer_queries
 from sundog.terminal import formatting
-from sundog.terminal._legacy_status import fetch_standby_problems
 from sundog.terminal._resource_states import label_application
 from sundog.terminal.status_overview import render_overview
 
@@ -165,7 +164,7 @@ def _format_details(session: Session, status: ClusterStatus, selection: Selectio
 
 def _format_remote(status: ClusterStatus, selection: Selection, every: bool) -> str:
     shown = _hide_parts(filter_status(status, selection.groups), selection.hidden)
-    return render_overview(shown, {}, formatting.terminal_size(), every, remote=True)
+    return render_overview(shown, formatting.terminal_size(), every, remote=True)
 
 
 def format_application_section(status: ClusterStatus) -> str:
@@ -212,5 +211,4 @@ def format_status(session: Session, status: ClusterStatus, every: bool, lists_zo
     if session.json:
         return ""
     zones = {zone.label for zone in _zone_names.list_zones(status)} if lists_zones else set()
-    without_standby = fetch_standby_problems(session.path, status)
-    return render_overview(status, without_standby, formatting.terminal_size(), every, zones=zones)
+    return render_overview(status, formatting.terminal_size(), every, zones=zones)

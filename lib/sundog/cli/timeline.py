@@ -16,7 +16,6 @@ from sundog.durations import format_downtime, format_seconds
 from sundog.incident import queries
 from sundog.incident.failover_timeline import PHASE_KINDS, GroupMove, TimelinePhase, TimelineStep, from_plain
 from sundog.incident.history_files import DIRECTORY
-from sundog.language.records import localise_reason
 from sundog.language.translation import translate
 from sundog.messages import join, msg
 from sundog.procedures import _zone_names
@@ -121,7 +120,7 @@ def format_timeline(group: str, moves: Sequence[GroupMove], width: int) -> str:
                 group=group,
                 start_time=format_start_time(moves[-1]),
                 route=describe_route(moves[-1]),
-                why=localise_reason(moves[-1].why, None),
+                why=translate(moves[-1].why),
             ),
             width,
         ),
@@ -134,7 +133,7 @@ def format_timeline(group: str, moves: Sequence[GroupMove], width: int) -> str:
             move.target or "-",
             *(format_duration(move.lasted(kind)) for kind in PHASE_KINDS),
             _format_downtime(move),
-            localise_reason(move.why, None) or "-",
+            translate(move.why) or "-",
         )
         for move in reversed(moves)
     ]

@@ -308,8 +308,7 @@ HOSTS: dict[str, JournalCode] = {
         "the node",
         "the coordinator was disabled on this node and has stopped its groups. It keeps voting, normally "
         "for a few seconds, until the nodes that still run groups have quorum without it, or have stopped "
-        "their groups too. If the leader runs an earlier version, it waits for at most half of "
-        "`protection.shutdown`, and those nodes then lose quorum",
+        "their groups too",
     ),
     "LEAVING": JournalCode(
         106,

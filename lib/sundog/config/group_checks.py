@@ -15,7 +15,7 @@ from sundog.config.schema import COMMON_RESOURCE_KEYS
 from sundog.config.schema_shapes import OFF, LocatedValue, ParsedSection, ProblemCollector, closest_match
 from sundog.config.sections import disk_paths, single_mode
 from sundog.config.shared_dataset_checks import check_shared_datasets
-from sundog.config.smf_values import is_long_list, length_problem
+from sundog.config.smf_values import length_problem
 from sundog.config.topology_checks import Topology
 from sundog.config.validation_errors import WARNING, SourcePosition
 from sundog.messages import join, msg, msg_in
@@ -101,8 +101,6 @@ def check_lengths(group: str, resources: ParsedSection, report: ProblemCollector
                 problem = length_problem(f"groups.{group}.resources.{resource}.{key}", value)
                 if problem is not None:
                     report.refuse(found.mark, *problem)
-                elif is_long_list(value):
-                    report.require_format(5, f"groups.{group}.resources.{resource}.{key}")
 
 
 def check_oneshots(group: str, resources: ParsedSection, report: ProblemCollector) -> None:

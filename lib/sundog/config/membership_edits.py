@@ -44,7 +44,7 @@ def with_node_retired(text: str, name: str) -> str:
     """Return the text in which the node `name` has no vote, and runs no group that another node can run."""
     values = _values(text)
     _require_node(values, name)
-    # `nodes_removed_by_step` recognises this step by its words, also on a node of an earlier release.
+    # `nodes_removed_by_step` recognises this step in stored configurations by its words.
     return with_values(text, [(("nodes", name, "votes"), "0"), *_removals_from_groups(values, name)], keep_flow=True)
 
 

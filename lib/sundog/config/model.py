@@ -719,7 +719,7 @@ class Cluster:
     site_failover: str = "manual"  # or "automatic"
     device_sites: Mapping[str, str] = field(default_factory=dict)  # quorum device or disk link -> its site, if known
     routed_networks: Mapping[str, tuple[str, ...]] = field(default_factory=dict)  # the further subnets of `networks`
-    # each setting in `source` that the first release cannot read, as "PATH" or "PATH: VALUE" -> its format
+    # each setting in `source` that the previous release cannot read, as "PATH" or "PATH: VALUE" -> its format
     setting_formats: Mapping[str, int] = field(default_factory=dict, compare=False, repr=False)
     silent_site: str = "wait"  # or "ignore"
     # the group and name of each share and target with neither an access list nor `access: all`

@@ -108,10 +108,6 @@ class CertificatePolicy(Field):
     def objection(cls, text: str) -> str:
         return "" if text in cls.allowed else AbsPath.objection(text)
 
-    @property
-    def since(self) -> int:
-        return 1 if self in self.allowed else 6
-
 
 class TlsMode(Word):
     """When a connection switches to TLS."""

@@ -65,13 +65,12 @@ NODE = Section(
     {
         "addresses": Key(ListOf(Scalar(Address), least=1), required=True),
         "votes": Key(Integer(0, 1)),
-        "site": Key(Scalar(sites.SiteName), since=4),
+        "site": Key(Scalar(sites.SiteName)),
         "capacity": Key(
             placement.AMOUNTS,
             False,
             msg("the total that groups may use on the node: memory, cpu, custom units"),
             msg("no limit"),
-            since=2,
         ),
     }
 )
@@ -98,10 +97,10 @@ def cluster_shape(types: Mapping[str, type]) -> Section:
     group = Section(
         {
             **placement.KEYS,
-            "recovery": Key(recovery.RECOVERY, since=2),
+            "recovery": Key(recovery.RECOVERY),
             "resources": Key(Named(resource, least=1), required=True),
-            "monitors": Key(Named(monitor), since=2),
-            "drill": Key(drills.SECTION, since=4),
+            "monitors": Key(Named(monitor)),
+            "drill": Key(drills.SECTION),
         }
     )
     return Section(
@@ -111,7 +110,7 @@ def cluster_shape(types: Mapping[str, type]) -> Section:
             "timing": Key(TIMING),
             "nodes": Key(Named(NODE, least=1), required=True),
             "links": Key(Named(heartbeat_links.LINK, least=1), required=True),
-            "networks": Key(Named(ScalarOrList(Network, list_since=4))),
+            "networks": Key(Named(ScalarOrList(Network))),
             "quorum": Key(QUORUM),
             "recovery": Key(RECOVERY),
             "protection": Key(host_protection.SECTION),
@@ -120,16 +119,16 @@ def cluster_shape(types: Mapping[str, type]) -> Section:
             "zookeeper": Key(ZOOKEEPER),
             "fence": Key(Named(ListOf(Typed(PluginSections(FENCES, fencing.common_keys)), least=1))),
             "on_double_owner": Key(Scalar(ping_tie_breaker.OnDoubleOwner)),
-            "unfenced_vms": Key(Scalar(fencing.UnfencedVms), since=4),
+            "unfenced_vms": Key(Scalar(fencing.UnfencedVms)),
             "no_tie_breaker": Key(Scalar(NoTieBreaker), since=9),
-            "site_failover": Key(Scalar(sites.SiteFailover), since=4),
-            "silent_site": Key(Scalar(sites.SilentSite), since=5),
-            "mode": Key(Scalar(single_mode.Mode), since=2),
-            "monitors": Key(Named(monitor), since=2),
-            "cluster_links": Key(cluster_links.SECTION, since=2),
-            "alerts": Key(Named(Typed(PluginSections(ALERTS, lambda _: alerts.KEYS))), since=2),
-            "scripts": Key(scripts.SECTION, since=3),
-            "clusterpro": Key(clusterpro_names.SECTION, since=3),
+            "site_failover": Key(Scalar(sites.SiteFailover)),
+            "silent_site": Key(Scalar(sites.SilentSite)),
+            "mode": Key(Scalar(single_mode.Mode)),
+            "monitors": Key(Named(monitor)),
+            "cluster_links": Key(cluster_links.SECTION),
+            "alerts": Key(Named(Typed(PluginSections(ALERTS, lambda _: alerts.KEYS)))),
+            "scripts": Key(scripts.SECTION),
+            "clusterpro": Key(clusterpro_names.SECTION),
         }
     )
 
@@ -140,11 +139,11 @@ def resource_section(params: type) -> Section:
         params,
         {
             "needs": Key(ListOf(Scalar(Name))),
-            "critical": Key(Scalar(Boolean), since=6),
-            "only_processes": Key(Scalar(Boolean), since=8),
-            "on_unproven_stop": Key(Scalar(OnUnprovenStop), since=8),
-            "watch": Key(recovery.WATCH, since=2),
-            "recovery": Key(recovery.RECOVERY, since=2),
+            "critical": Key(Scalar(Boolean)),
+            "only_processes": Key(Scalar(Boolean)),
+            "on_unproven_stop": Key(Scalar(OnUnprovenStop)),
+            "watch": Key(recovery.WATCH),
+            "recovery": Key(recovery.RECOVERY),
         },
     )
 

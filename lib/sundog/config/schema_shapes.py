@@ -181,12 +181,9 @@ class SiteValues(tuple[LocatedValue, ...]):
 class ScalarBySite(Scalar):
     """A single value, or a mapping with one for each site, which is read as `SiteValues`."""
 
-    mapping_since: int = 4
-
     def read(self, node: Node, report: ProblemCollector, path: str) -> Any:
         if not isinstance(node, MappingNode):
             return super().read(node, report, path)
-        report.require_format(self.mapping_since, path, "{...}")
         section = Named(Scalar(self.kind), least=1).read(node, report, path)
         if not section:
             return None
@@ -197,11 +194,10 @@ class ScalarBySite(Scalar):
 
 @dataclass(frozen=True)
 class Integer:
-    """A whole number within bounds. `since_above` has each earlier `high`, with the format that raised it."""
+    """A whole number within bounds."""
 
     low: int = 0
     high: int = 2**31 - 1
-    since_above: tuple[tuple[int, int], ...] = ()
 
     def read(self, node: Node, report: ProblemCollector, path: str) -> int | None:
         text = node.value if isinstance(node, ScalarNode) else ""
@@ -228,9 +224,6 @@ class Integer:
                 msg("write {bounds}", bounds=self.bounds),
             )
             return None
-        for earlier_high, since in self.since_above:
-            if int(text) > earlier_high:
-                report.require_format(since, path, text)
         return int(text)
 
     @property
@@ -274,11 +267,9 @@ class ListOrWord(ListOf):
     """A non-empty list, or one keyword that means "all". The keyword is read as the empty tuple."""
 
     word: str = ""
-    word_since: int = 1
 
     def read(self, node: Node, report: ProblemCollector, path: str) -> tuple[LocatedValue, ...] | None:
         if isinstance(node, ScalarNode) and node.value.lower() == self.word:
-            report.require_format(self.word_since, path, self.word)
             return ()
         return super().read(node, report, path) or None
 
@@ -287,12 +278,8 @@ class ListOrWord(ListOf):
 class ScalarOrList(Scalar):
     """A single value, or a non-empty list of them. Both are read as a list, which one invalid item makes invalid."""
 
-    list_since: int = 1
-
     def read(self, node: Node, report: ProblemCollector, path: str) -> Any:
-        if isinstance(node, SequenceNode):
-            report.require_format(self.list_since, path, "[...]")
-        else:
+        if not isinstance(node, SequenceNode):
             node = SequenceNode("", [node], node.start_mark, node.end_mark)
         items = ListOf(Scalar(self.kind), least=1).read(node, report, path)
         return items if items and len(items) == len(node.value) else None

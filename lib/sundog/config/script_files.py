@@ -38,10 +38,6 @@ class ScriptCommand(Command):
     def objection(cls, text: str) -> str:
         return super().objection(f"/{text}" if is_script(text) else text)
 
-    @property
-    def since(self) -> int:
-        return 3 if is_script(self) else 1
-
 
 class ScriptEnvironment(Word):
     """The variables that a script gets. `clusterpro` adds the CLP_* variables to Sundog's own."""

@@ -62,7 +62,6 @@ def check(
     groups: ParsedSection, user: str, owner: str, pool: str, mark: SourcePosition, report: ProblemCollector
 ) -> None:
     """Check the group `user`, whose replica at `mark` is on the pool of the group `owner`."""
-    report.require_format(4, f"groups.{user} (zfs-replica, zpool)")
     nodes = _list_names(groups.record(user), "nodes")
     pool_nodes = _list_names(groups.record(owner), "nodes")
     resources = groups.record(owner).record("resources").records()

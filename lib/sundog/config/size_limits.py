@@ -1,8 +1,7 @@
 """The size limits of a configuration, used by all code that reads, accepts or transfers one."""
 
 import json
-from collections.abc import Callable, Mapping
-from typing import Any
+from collections.abc import Mapping
 
 from sundog.config.install import FILE
 from sundog.config.script_files import file_bytes
@@ -11,8 +10,6 @@ from sundog.messages import msg
 
 #: The limit for cluster.yaml, and for each file that it references.
 MAX_FILE_BYTES = 4 << 20
-#: The same limit in versions that do not support ledger format 3. Those versions do not start with a larger file.
-EARLIER_FILE_BYTES = 256 << 10
 #: The limit for all files together, in their transfer encoding: see `transfer_size`.
 MAX_TOTAL_BYTES = 16 << 20
 #: The limit for a message that can contain configurations. A merge in the console contains three, and a diff two.
@@ -56,30 +53,3 @@ def require_total_fits(new: Mapping[str, str], old: Mapping[str, str]) -> None:
     new_size, old_size = (sum(transfer_size(*file) for file in contents.items()) for contents in (new, old))
     if new_size > max(MAX_TOTAL_BYTES, old_size):
         raise TooLarge(TOTAL_TOO_LARGE, SHRINK_REMEDY)
-
-
-def refusal_for_old_versions(new: Mapping[str, str], old: Mapping[str, str] = {}) -> TooLarge | None:
-    """Return an error if `new` has a file that would keep an earlier version from starting, unless `old` has it too."""
-    for name, text in new.items():
-        if size_of(text) > EARLIER_FILE_BYTES >= size_of(old.get(name, "")):
-            return TooLarge(
-                msg(
-                    "{name} would be larger than {earlier_file_bytes} KiB, and a node may run an earlier "
-                    "version of Sundog, which does not start with such a file",
-                    name=name,
-                    earlier_file_bytes=EARLIER_FILE_BYTES >> 10,
-                ),
-                msg("upgrade and start every node first, or make the file smaller"),
-            )
-    return None
-
-
-def require_coordinator_accepts(source: str, files: Mapping[str, str], quorum: Callable[[], Mapping[str, Any]]) -> None:
-    """Raise TooLarge on behalf of a coordinator of an earlier version, which would accept the file and then fail to
-    restart.
-
-    `quorum` queries the coordinator. Only a coordinator that checks sizes itself reports the ledger's `format`.
-    """
-    refusal = refusal_for_old_versions(all_texts(source, files))
-    if refusal is not None and "format" not in quorum():
-        raise refusal

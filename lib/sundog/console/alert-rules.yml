@@ -37,7 +37,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Cluster {{ $labels.cluster }} does not report its health
-          description: Its coordinator runs an earlier version of Sundog. Upgrade it; until then its problems raise no alert here.
+          description: Its coordinator reports no health that this console knows. Run sundog health on one of its nodes.
 
       - alert: SundogScrapeIncomplete
         expr: max by (cluster, part) (sundog_scrape_success) == 0

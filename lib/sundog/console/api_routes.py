@@ -17,7 +17,6 @@ from starlette.responses import Response, StreamingResponse
 from starlette.routing import Route
 
 from sundog.config.install import FILE
-from sundog.config.size_limits import all_texts, refusal_for_old_versions
 from sundog.console.builder.drafts import find_tolerated_error
 from sundog.console.coordinator_connections import EndpointUnreachable, LocalEndpoint, RequestNotSent
 from sundog.console.login.sessions import Session
@@ -34,7 +33,7 @@ from sundog.console.request_context import (
 from sundog.console.translations import page_language
 from sundog.control.operation_table import OPERATIONS, READ, UNSUPPORTED, BadRequest, parse_request, required_right
 from sundog.control.rights import LEVELS
-from sundog.core.placement.group_placement import CODE_FITS, CODE_ON_REQUEST, Candidate
+from sundog.core.placement.group_placement import CODE_FITS, CODE_ON_REQUEST
 from sundog.json_types import Answer
 from sundog.messages import msg
 from sundog.text import clean
@@ -111,8 +110,7 @@ def _classify_candidates(explanation: Answer) -> None:
     """Tell the page which other nodes could take the group."""
     codes = explanation.get("verdict_codes", {})
     for row in explanation["candidates"]:
-        candidate = Candidate(row["node"], row["verdict"], codes.get(row["node"], ""))
-        row["fits"] = candidate.code in (CODE_FITS, CODE_ON_REQUEST)
+        row["fits"] = codes.get(row["node"]) in (CODE_FITS, CODE_ON_REQUEST)
 
 
 async def forward_request(request: Request, cluster: str, asked: Mapping[str, Any]) -> Answer:
@@ -138,14 +136,6 @@ async def forward_request(request: Request, cluster: str, asked: Mapping[str, An
     outcome = msg("no reply")
     is_refused = False
     try:
-        too_large = (
-            refusal_for_old_versions(all_texts(asked["source"], asked.get("files") or {})) if name == "apply" else None
-        )
-        # Only a coordinator that checks sizes itself reports the format.
-        if too_large and "format" not in (await feed.ask({"op": "quorum"}, READ_TIMEOUT_S)).get("quorum", ()):
-            outcome = msg("refused: {what}", what=too_large.what)
-            is_refused = True
-            raise HttpRefusal(409, too_large.what, too_large.remedy)
         reply = await feed.ask(
             {**asked, **console.identify(session, cluster), "origin": origin},
             ACTION_TIMEOUT_S if is_action else READ_TIMEOUT_S,

@@ -5,6 +5,7 @@ One subscription serves all browsers, and moves to another node if its node fail
 
 import asyncio
 import json
+import re
 import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
@@ -17,7 +18,6 @@ from sundog.console.coordinator_connections import (
     cancel_tasks,
 )
 from sundog.console.translations import add_translations
-from sundog.control._legacy_replies import add_missing_fields
 from sundog.control.operation_table import UNKNOWN_OP, UNSUPPORTED
 from sundog.control.rights import Rights, filter_status
 from sundog.json_types import Answer
@@ -37,10 +37,11 @@ MAX_CONCURRENT_REQUESTS = 16
 _RETRY_INTERVAL_S = 0.5
 #: Silent nodes are followed for this long after a browser's stream was last active, and one request waits as long.
 _VIEWER_S = 20
-#: The pause after a refusal to list silent nodes, as from an earlier version or from the agent of another manager.
+#: The pause after a refusal to list silent nodes, as from the agent of another manager.
 _SILENCE_RETRY_S = 10.0
-#: The health of a cluster that is unreachable, or whose coordinator is too old to report it.
+#: The health of a cluster that is unreachable.
 UNKNOWN = "unknown"
+_OLDEST_RELEASE = (0, 7)
 
 
 class ClusterFeed:
@@ -127,7 +128,7 @@ class ClusterFeed:
                         if not answer.done():
                             # Never raise `RequestNotSent` here: the request itself may have arrived.
                             raise EndpointUnreachable(error.what, error.remedy) from None
-            return add_missing_fields(answer.result())
+            return answer.result()
         finally:
             cancel_tasks([answer])
 
@@ -330,7 +331,23 @@ def _health_summary(status: Answer) -> Any:
 
 
 def extract_status(answer: Answer) -> Answer:
-    """Return the status in a coordinator's reply. Raise `EndpointUnreachable` if the reply is an error."""
+    """Return the status in a coordinator's reply.
+
+    Raise `EndpointUnreachable` if the reply is an error, or comes from a release that the console cannot read.
+    """
     if not answer.get("ok"):
         raise EndpointUnreachable(str(answer.get("error")), str(answer.get("remedy", "")))
-    return dict(add_missing_fields(answer)["status"])
+    status = dict(answer["status"])
+    if _is_from_obsolete_release(status):
+        raise EndpointUnreachable(
+            msg("{node} runs Sundog 0.6.0 or older, and this console needs 0.7.0 or later", node=status["node"]),
+            msg("upgrade the cluster to 0.7.0, or use the console on one of its nodes"),
+        )
+    return status
+
+
+def _is_from_obsolete_release(status: Answer) -> bool:
+    """Release 0.1.0 reports no health. The agent of another cluster manager reports no release."""
+    release = status["nodes"].get(status["node"], {}).get("version") or ""
+    numbers = re.match(r"(\d+)\.(\d+)", release)
+    return "health" not in status or (numbers is not None and tuple(map(int, numbers.groups())) < _OLDEST_RELEASE)

@@ -13,7 +13,6 @@ from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import Route
 
-from sundog.console import legacy_replies
 from sundog.console.cluster_feed import UNKNOWN, ClusterFeed
 from sundog.console.coordinator_connections import EndpointUnreachable
 from sundog.console.request_context import HttpRefusal, get_console
@@ -210,7 +209,7 @@ def _cluster_samples(parts: Answer | None) -> Samples:
 
 
 def _health_samples(status: Answer) -> Samples:
-    """Yield the health and problems that the coordinator reports. An earlier version reports neither."""
+    """Yield the health and problems that the coordinator reports."""
     health = status["health"] if status.get("health") in HEALTH_STATES else UNKNOWN
     for state in HEALTH_STATES:
         yield "cluster_health", state == health, state
@@ -301,9 +300,7 @@ def _online_groups(status: Answer) -> set[str]:
 def _unhealthy_groups(status: Answer) -> set[str]:
     if "manager" in status:
         return {name for name, group in status["groups"].items() if group["ill"]}
-    if "problems" in status:
-        return _problem_subjects(status, "group-unhealthy")
-    return {name for name, group in status["groups"].items() if legacy_replies.is_unhealthy(group)}
+    return _problem_subjects(status, "group-unhealthy")
 
 
 def _age_samples(status: Answer) -> Samples:

@@ -69,8 +69,7 @@ def build_description() -> Plain:
     refusal = {**build_components([ErrorReply])[ErrorReply.__name__], "required": ["ok", "error", "remedy"]}
     health = {
         "type": "string",
-        "description": "ok, degraded, critical or stopped; unknown if the cluster is unreachable, or its coordinator "
-        "is too old to report it",
+        "description": "ok, degraded, critical or stopped; unknown if the cluster is unreachable",
     }
     status = {
         **build_schema(ClusterStatus | None),

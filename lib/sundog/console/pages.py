@@ -18,9 +18,6 @@ from starlette.routing import Route
 from sundog.console import manual
 from sundog.console.service_remedies import explain_command
 from sundog.console.translations import PAGE_LANGUAGES, list_page_languages
-from sundog.language import LANGUAGES
-from sundog.language.matching import read_catalogue, read_files
-from sundog.language.po_files import PoTranslations, find_po_files
 from sundog.language.translation import page_catalogue
 from sundog.version import VERSION
 
@@ -43,21 +40,7 @@ def routes(script: str = "main.js") -> list[Route]:
         *manual.routes(),
         *(_static_route(url, path.read_bytes(), _MEDIA_TYPES[path.suffix]) for url, path in files.items()),
         *(_catalogue_route(f"{code}.page", partial(page_catalogue, code)) for code in PAGE_LANGUAGES),
-        *(_catalogue_route(code, partial(_read_earlier_catalogue, code)) for code in LANGUAGES),
-        *(_catalogue_route(f"{code}.codes", partial(_read_code_tables, code)) for code in LANGUAGES),
     ]
-
-
-def _read_earlier_catalogue(language: str) -> dict[str, Any]:
-    """Return the table with which a page of an earlier release translates its own texts, the form and the replies."""
-    paths = [path for path in find_po_files(language) if path.stem in ("fields", "page")]
-    texts = {key: forms[0] for key, forms in PoTranslations(paths).forms.items()}
-    return {**texts, **read_catalogue(language)}
-
-
-def _read_code_tables(language: str) -> dict[str, Any]:
-    """Return what a page of an earlier release loads, if it is still open after an upgrade."""
-    return {kind: read_files(language, f"codes/{kind}.json") for kind in ("causes", "events", "problems")}
 
 
 def _catalogue_route(name: str, read: Callable[[], Mapping[str, Any]]) -> Route:

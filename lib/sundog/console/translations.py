@@ -13,7 +13,6 @@ from typing import Any
 from starlette.requests import Request
 
 from sundog import _facets
-from sundog.console.legacy_replies import translate_legacy_texts
 from sundog.language import ENGLISH, LANGUAGES, PSEUDO
 from sundog.language.authors import describe_author, describe_origin
 from sundog.language.translation import translate
@@ -51,7 +50,6 @@ def add_translations(reply: Mapping[str, Any], language: str) -> Mapping[str, An
         if isinstance(value, Message):
             messages.add(value)
         elif isinstance(value, dict):
-            table.update(translate_legacy_texts(value, language))
             for key, describe in (("by", describe_author), ("author", describe_author), ("from", describe_origin)):
                 if isinstance(value.get(key), str):
                     table[value[key]] = translate(describe(value[key]), language)

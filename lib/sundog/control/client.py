@@ -11,7 +11,6 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from sundog import message_codec, platforms, runtime
-from sundog.control._legacy_replies import UPGRADED_OPERATIONS, add_missing_fields
 from sundog.control.audit_user_name import current_user_label
 from sundog.control.connection import CONTROL as CONTROL
 from sundog.control.connection import Connection, ConnectionClosed, MalformedReply, ask_for_ids
@@ -93,7 +92,6 @@ class ReplyStream:
         self.path = path
         self._connection: Connection | None = None
         self._message_ids = message_codec.KEY in request
-        self._is_upgraded = request.get("op") in UPGRADED_OPERATIONS
         with error_texts(self._message_ids):
             self._send(path, request, answer_s)
 
@@ -138,7 +136,7 @@ class ReplyStream:
             raise NoDaemon(msg("{path}: {error}", path=self.path, error=strerror(error))) from error
         if answer.get("ok") is False:
             raise Refused.from_answer(answer)
-        return add_missing_fields(answer) if self._is_upgraded else answer
+        return answer
 
     def next_status(self, within_s: float | None) -> ClusterStatus | None:
         """Like `next`, for the operation `watch`."""

@@ -4,12 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from sundog.control._legacy_replies import scope_of
-
 if TYPE_CHECKING:
     from sundog.control.replies.status import MaintenanceEntry
 
 
 def is_about(entry: MaintenanceEntry, node: str = "", group: str = "", name: str = "") -> bool:
     """Return whether the entry suspends or drains exactly this object, by default the cluster."""
-    return "factor" not in entry and scope_of(entry) == {"node": node, "group": group, "name": name}
+    return "factor" not in entry and entry["scope"] == {"node": node, "group": group, "name": name}

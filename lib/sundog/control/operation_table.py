@@ -707,24 +707,13 @@ OPERATIONS: dict[str, Operation] = {
         "need it; `check`: check on every node first; `rollback`: [undo a failed "
         "change](changes.md#automatic-rollback); `keep_running`: resources, as GROUP.RESOURCE, "
         "that [keep running](../leave.md); `next_boot`: [leave the changes of zones' files](changes.md#a-zones-file) "
-        "for their next boots. An earlier version ignores these two fields; its `diff` has no `kept_running`",
+        "for their next boots",
     ),
     "adoptable": Operation(
         COMMAND,
         ROOT,
         {"source": TEXT, "files": TEXT_MAPPING},
         "Between nodes: lists the resources that the configuration adds, and that already run on this node",
-    ),
-    "release": Operation(
-        COMMAND,
-        ROOT,
-        {
-            "resources": RequestField("list", []),
-            "sender": TEXT,
-            "version": RequestField("number", 0),
-            "digest": OPTIONAL_TEXT,
-        },
-        "Between nodes: a node of 0.5.0 announces a release. It is refused unless `resources` is empty",
     ),
     "release-finish": Operation(
         COMMAND,
@@ -908,18 +897,15 @@ OPERATIONS: dict[str, Operation] = {
     "check-strays": Operation(
         COMMAND,
         ROOT,
-        {"group": OPTIONAL_TEXT, "resources": RequestField("list", ()), "version": RequestField("number", 0)},
+        {"group": OPTIONAL_TEXT, "resources": RequestField("list", ())},
         "Searches now for resources that are active on this node without a permit. Sent by the node that "
-        "ends maintenance or restarts a resource. `version` has no effect",
+        "ends maintenance or restarts a resource",
     ),
     "check-activity": Operation(
         COMMAND,
         ROOT,
         {"group": TEXT, "resource": TEXT},
         "Between nodes: a standby that has a group's storage asks whether the owner has it too",
-    ),
-    "expect-failover": Operation(
-        COMMAND, ROOT, {"node": TEXT}, "Between nodes: a 0.6.0 leader reports a silent owner. It has no effect"
     ),
     "network-contacts": Operation(
         COMMAND,

@@ -6,11 +6,10 @@ these rules in daemon/_clients/authorisation.py.
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, NamedTuple, cast
+from typing import Any, NamedTuple
 
 from sundog import platforms
 from sundog.control import zone_view
-from sundog.control._legacy_replies import scope_of
 from sundog.control.operation_table import (
     CLUSTER_REQUESTS,
     CONFIGURE,
@@ -26,9 +25,6 @@ from sundog.json_types import Answer
 from sundog.messages import msg
 from sundog.part_records import predates_parts
 from sundog.text import clean, read_user
-
-if TYPE_CHECKING:
-    from sundog.control.replies.status import MaintenanceEntry
 
 AUTHORISATIONS = {
     READ: "solaris.sundog.read",
@@ -430,7 +426,7 @@ def _summarise_health(problems: Sequence[Answer]) -> str:
 
 def _concerns_user(entry: Answer, groups: frozenset[str], zones: zone_view.ZoneParts) -> bool:
     """Return whether this maintenance concerns these groups or zones. That of the cluster or of a node always does."""
-    scope = scope_of(cast("MaintenanceEntry", entry))
+    scope = entry["scope"]
     if scope["group"] in zones:
         return scope["name"] in ("", *zones[scope["group"]])
     return scope["group"] in groups if scope["group"] else not scope["name"]
@@ -438,7 +434,7 @@ def _concerns_user(entry: Answer, groups: frozenset[str], zones: zone_view.ZoneP
 
 def _hide_outside_reason(entry: Answer, rights: Rights) -> Answer:
     """The reason for maintenance of more than a user's zones and groups may name a neighbour of the zone."""
-    scope = scope_of(cast("MaintenanceEntry", entry))
+    scope = entry["scope"]
     is_own = bool(scope["name"]) or scope["group"] in rights.groups
     return entry if is_own or not rights.zones else {**entry, "reason": zone_view.OUTSIDE_WORK}
 

@@ -17,7 +17,6 @@ from sundog.core.messages.frames import (
     CarriedBlock,
     CarriedVote,
     CarriedWrite,
-    DiskNote,
     Elected,
     Grant,
     Heartbeat,
@@ -85,13 +84,3 @@ def list_frames(section: NoteSection, blocks: Collection[Block]) -> Iterator[Bod
         if all(map(is_complete, vote.blocks)):
             yield _convert(vote, Blocks, blocks=tuple(map(restore, vote.blocks)))
     yield from section.frames
-
-
-def write_pair_note(note: DiskNote, section: NoteSection) -> DiskNote:
-    """Return the note as version 0.5.0 reads it: with the fields of its only section, and without votes."""
-    shared = {field.name: getattr(section, field.name) for field in fields(section) if hasattr(note, field.name)}
-    return replace(note, is_relaying=bool(section.frames), **shared)
-
-
-def read_pair_note(note: DiskNote) -> NoteSection:
-    return _convert(note, NoteSection)

@@ -16,7 +16,6 @@ from math import inf
 
 from sundog.core import _note_sections
 from sundog.core._linked_quorum import Standing
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.member import eviction
 from sundog.core.member._gaps import keep_newest
 from sundog.core.member.reachability import Contact, Contacts, find_missed_neighbours
@@ -109,10 +108,6 @@ class DiskRelay:
         self._was_hurried = False  # at that time
         self._exchanged_at = -inf  # when a device was last read
 
-    @property
-    def _has_sections(self) -> bool:
-        return supports(self._state.ledger.format, Feature.NOTE_SECTIONS)
-
     # ---- contacts
 
     def record_contacts(self, now: float, event: ContactsListed) -> None:
@@ -173,10 +168,7 @@ class DiskRelay:
             return False  # another device was faster
         other.note = note
         other.read_at = now
-        if note.sections:
-            other.section = note.sections.get(self._state.name, _NO_SECTION)
-        else:
-            other.section = _note_sections.read_pair_note(note)
+        other.section = note.sections.get(self._state.name, _NO_SECTION)
         if self._is_fresh(now, other.section):
             self._linked_quorum.record_note(now, writer, note)
             if note.is_outside:
@@ -240,10 +232,8 @@ class DiskRelay:
 
     @property
     def _own_timeout_s(self) -> float:
-        """The timeout that the other nodes must share, or 0 if that does not matter or cannot be told."""
-        ledger = self._state.ledger
-        is_needed = ledger.timeouts is None and supports(ledger.format, Feature.NOTE_TIMEOUTS)
-        return self._state.timing.timeout_s if is_needed else 0.0
+        """The timeout that the other nodes must share, or 0 if that does not matter."""
+        return self._state.timing.timeout_s if self._state.ledger.timeouts is None else 0.0
 
     # ---- relaying
 
@@ -281,7 +271,7 @@ class DiskRelay:
         self._others = {name: self._others.get(name) or _Correspondent(name, now) for name in names}
         beat_s = state.timing.beat_s
         leader = state.leader
-        awaited = state.voting.roll.write_targets() if names and leader == state.name and self._has_sections else []
+        awaited = state.voting.roll.write_targets() if names and leader == state.name else []
         for name, other in self._others.items():
             if name not in awaited:
                 other.unanswered_at = inf
@@ -304,7 +294,7 @@ class DiskRelay:
     def _is_any_link_late(self, now: float) -> bool:
         """Return whether a link is late, and a third node could be part of a linked quorum."""
         state = self._state
-        if len(self._others) < 2 or not supports(state.ledger.format, Feature.LINKED_QUORUMS):
+        if len(self._others) < 2:
             return False
         late_at = now - _LATE_BEATS * state.timing.beat_s
         return any(
@@ -406,7 +396,7 @@ class DiskRelay:
             if self.needs_contacts(now)
         }
         sections = {name: self._build_section(now, device, other) for name, other in self._others.items()}
-        note = DiskNote(
+        return DiskNote(
             run=self._run,
             written_at=now,
             echo_run=None,
@@ -421,16 +411,14 @@ class DiskRelay:
             changes={
                 subnet: {address: keep_newest(contact.changes_s, _MAX_GAPS) for address, contact in by_address.items()}
                 for subnet, by_address in contacts.items()
-                if supports(self._state.ledger.format, Feature.NETWORK_GAPS)
             },
             timeout_s=self._own_timeout_s,
-            sections=sections if self._has_sections else {},
+            sections=sections,
             side=self._linked_quorum.list_side(now),
             has_quorum=self._linked_quorum.has_quorum(now),
             is_outside=bool(self._linked_quorum.list_other_side(now)),
             has_network=self._linked_quorum.has_network(now),
         )
-        return note if self._has_sections else _note_sections.write_pair_note(note, *sections.values())
 
     def _build_section(self, now: float, device: str, other: _Correspondent) -> NoteSection:
         state = self._state

@@ -4,7 +4,6 @@ from sundog.core.dispatch_tables import build_dispatch_table
 from sundog.core.heartbeats import HeartbeatSender
 from sundog.core.lead import split_brain
 from sundog.core.leader_handlers import LeaderHandlers
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger._node_readiness import is_behind_gate
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger_generation_filter import GenerationFilter
@@ -245,6 +244,5 @@ def _has_missed(beat: Heartbeat, ledger: Ledger) -> bool:
     return (
         0 < beat.version < ledger.version
         and (beat.config != ledger.config_digest or is_behind_gate(beat.not_ready or {}))
-        and supports(ledger.format, Feature.CONFIG_CATCH_UP)
         and voters.ARBITER not in ledger.voter_names  # such a pair changes its voters together, and may have diverged
     )

@@ -151,7 +151,7 @@ class GroupHandlers:
         self._agent.handle_host_fault_checked(event)
 
     def on_group_failed(self, now: float, event: events.GroupFailed) -> None:
-        self._out += self._agent.handle_group_failed(now, event, self._state.ledger)
+        self._out += self._agent.handle_group_failed(now, event)
 
     def on_resource_unhealthy(self, now: float, event: events.ResourceUnhealthy) -> None:
         self._out += self._agent.handle_unhealthy(event)

@@ -4,7 +4,6 @@ from collections.abc import Mapping
 
 from sundog.core.group import failure_rechecks
 from sundog.core.ledger import formats
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger._node_readiness import (
     decode_readiness,
     encode_closed_gate,
@@ -173,9 +172,9 @@ class HeartbeatSender:
             replicas=self.replicas.build_beats(now),
             abandoned=self._state.former.list_unrecorded(self._state.ledger),
             lease_shortened_in=self._state.shortening.confirmed_version(self._state.ledger),
-            lost_networks=self.lost_networks if supports(self._state.ledger.format, Feature.LOST_NETWORKS) else (),
+            lost_networks=self.lost_networks,
             saw_succession=self._state.has_sites_to_await and self._state.continuity.saw_succession,
-            has_panicked=self.has_panicked and supports(self._state.ledger.format, Feature.HOST_PANICS),
+            has_panicked=self.has_panicked,
         )
 
     def _groups_behind_gate(self) -> Mapping[str, str]:
@@ -201,6 +200,4 @@ class HeartbeatSender:
 
 
 def _reduce_strays(reports: tuple[StrayReport, ...] | None, to: int) -> tuple[StrayReport, ...] | None:
-    if reports is None or not supports(to, Feature.STRAYS):
-        return None
-    return tuple(formats.reduce_to_format(report, to) for report in reports)
+    return None if reports is None else tuple(formats.reduce_to_format(report, to) for report in reports)

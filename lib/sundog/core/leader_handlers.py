@@ -9,7 +9,6 @@ from sundog.core.lead.leader_state import Leadership, PendingHeartbeat
 from sundog.core.lead.ledger_size import Measure
 from sundog.core.lead.silent_sites import SiteWait
 from sundog.core.ledger import forced_quorum_generations
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.member import join
 from sundog.core.messages.frames import GroupReport, Heartbeat
@@ -217,7 +216,4 @@ class LeaderHandlers:
                     continue
                 self._peers.record_lease(now, node, boot_id, beat.sent_at)
                 ledger = self._state.ledger
-                lease_s = (
-                    ledger.lease_s(self._state.timing, node) if supports(ledger.format, Feature.LEASE_LENGTHS) else 0.0
-                )
-                leadership.grant(node, beat, ledger.version, lease_s)
+                leadership.grant(node, beat, ledger.version, ledger.lease_s(self._state.timing, node))

@@ -10,7 +10,6 @@ from sundog.core.lead.leader_state import Leadership
 from sundog.core.lead.link_health import LinkMonitor
 from sundog.core.lead.split_brain import SplitBrainResolver
 from sundog.core.ledger import incarnation
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.member import eviction, join
 from sundog.core.member.follower import FollowerState
@@ -87,7 +86,7 @@ class NodeState:
     @property
     def has_sites_to_await(self) -> bool:
         """Whether a break in quorum can make groups wait for a silent site (rule 24)."""
-        return len(self.cluster.sites) > 1 and supports(self.ledger.format, Feature.SILENT_SITES)
+        return len(self.cluster.sites) > 1
 
     def remaining_lease_s(self, now: float) -> float:
         """Return what is left of this run's lease, or of the earlier run's lease under which groups are active."""

@@ -1,7 +1,6 @@
 """Collects proof that another node's boot has ended before its lease, and hands it to the leader (rules 22 and 23)."""
 
 from sundog.config.sections.fencing import must_reach
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.member import reset_announcements
 from sundog.core.member.power_readings import PowerWatch, Verification
 from sundog.core.member.reset_announcements import ResetAnnouncements
@@ -30,15 +29,13 @@ class ProofHandlers:
 
     @property
     def _is_enabled(self) -> bool:
-        """Whether all nodes know these frames, and the ledger is the only one.
+        """Whether the ledger is the only one.
 
         With a ping tie-breaker the other node may have continued alone, and only the wait for its leases covers that.
         """
         state = self._state
-        return (
-            supports(state.ledger.format, Feature.EARLY_FAILOVER)
-            and state.cluster.arbiter is None
-            and not any(voters.ARBITER in voter_set for voter_set in voters.active_sets(state.ledger, {}))
+        return state.cluster.arbiter is None and not any(
+            voters.ARBITER in voter_set for voter_set in voters.active_sets(state.ledger, {})
         )
 
     def verification_of(self, node: str) -> Verification | None:
@@ -51,8 +48,6 @@ class ProofHandlers:
             if not any(level.early_failover for level in levels):
                 return Verification(None, msg("it has no fence device with 'early_failover: true'"))
             return Verification(None, msg("it has no fence device of a kind that can be verified"))
-        if not supports(state.ledger.format, Feature.EARLY_FAILOVER):
-            return Verification(None, msg("the ledger does not have format 3 yet"))
         if not self._is_enabled:
             return Verification(None, msg("the cluster uses 'arbiter: ping'"))
         return self._power.verification_of(node)

@@ -7,7 +7,6 @@ from concurrent.futures import Executor
 from typing import Protocol
 
 from sundog.config.model import Cluster
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, STOPPING
 from sundog.daemon._history.history_store import HistoryStore
 from sundog.daemon._history_feeds.history_sync import HistorySync
@@ -125,9 +124,7 @@ def attach_components(
     deadline.inherited = read_lease_deadline(os.path.join(paths.run, "deadline"))
     failfast_settings = FailfastSettings(loop, daemon.name, deadline.send, daemon.log)
     failfast_settings.configure(cluster.protection)
-    final_log = daemon.final_log = FinalLog(
-        lan, daemon.journal, lambda: supports(daemon.node.ledger.format, Feature.FINAL_LOG)
-    )
+    final_log = daemon.final_log = FinalLog(lan, daemon.journal)
     daemon.start_task(final_log.watch(lambda: deadline.enforced_at))
     reset = functools.partial(announce_and_reset, daemon)
     reset_if_unhealthy = final_log.with_announcement(reset, lambda: daemon.host_health.unready_reason)

@@ -16,7 +16,6 @@ from sundog.config.model import Group, Resource
 from sundog.core.cause import codes
 from sundog.core.lead._resource_stops import find_refusal
 from sundog.core.ledger import maintenance
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger._resource_stops import StopRecord
 from sundog.core.ledger.ledger import NEW_ENTRY, GroupEntry
 from sundog.core.messages.requests import SwitchResource
@@ -225,7 +224,6 @@ class ResourceStops:
             for resource in snapshots[group].checked_group.resources
             if maintenance.find_part_suspension(ledger.maintenance, group, resource.name) is not None
             and snapshots[group].find_phase(resource.name) == ACTIVE
-            and supports(ledger.format, Feature.RESOURCE_STOPS)
         }
 
     def _list_recordable(self, groups: Collection[str]) -> dict[Unit, Resource]:

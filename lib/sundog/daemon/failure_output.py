@@ -6,7 +6,6 @@ from functools import partial
 
 from sundog.config.model import Group
 from sundog.control.replies.groups import MethodLog
-from sundog.core.ledger._features import Feature, supports
 from sundog.daemon._history.cluster_history import HistoryRecorder
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.health_reports.exception_guard import HISTORY, InternalErrors
@@ -50,8 +49,6 @@ class FailureOutputRecorder:
             return
         if entry.get("deferred"):
             return  # A later start may have superseded that output.
-        if not supports(self._daemon.node.ledger.format, Feature.FAILURE_OUTPUT):
-            return  # An earlier release would leave the output in an anonymous support bundle.
         group = self._daemon.cluster.groups.get(entry["group"])
         if group is not None and self._has_room(group.name):
             self._in_progress.add(key)

@@ -373,7 +373,6 @@ def listen(
     """Bind the socket where only root can reach it; `path` becomes a link to it. Raises OSError."""
     sock, private_path = sockets.bind_privately(path, create_socket)
     sockets.publish(path, private_path)
-    sockets.hide_legacy_socket(os.path.join(os.path.dirname(path), sockets.COORDINATOR))
     return sock
 
 

@@ -1,15 +1,13 @@
 """Binds the datagram sockets of failfast and the coordinator in a directory that only root can access.
 
-Earlier releases bound both in /var/run/sundog, where any user of illumos could send to them. During an upgrade, either
-process may still run such a release. So the coordinator keeps sending to the old name of failfast's socket, which is
-now a symbolic link, and the process that is restarted first moves the other's socket into the private directory.
+Any user of illumos could send to a socket in /var/run/sundog itself. The coordinator finds failfast's socket through a
+symbolic link there.
 """
 
 from __future__ import annotations
 
 import _socket
 import os
-import stat
 
 from sundog.directories import make_run_directory
 
@@ -54,28 +52,6 @@ def publish(path: str, private_path: str) -> None:
     remove_if_exists(new)
     os.symlink(private_path, new)
     os.replace(new, path)
-
-
-def hide_legacy_socket(path: str) -> None:
-    """If an earlier release has bound a socket at `path`, move it out of users' reach and leave a link.
-
-    The socket keeps working, because a sender finds it by its file and not by the name that it was bound to. Its owner
-    may be restarted at the same moment: a link that the new process publishes is never replaced here, and it still
-    leads to that process if it is moved in place of the socket. Raises OSError.
-    """
-    moved = f"{_private_path(path)}.earlier"
-    try:
-        if stat.S_ISSOCK(os.lstat(path).st_mode):
-            os.replace(path, moved)
-    except FileNotFoundError:
-        pass
-    if os.path.lexists(moved) and not os.path.lexists(path):
-        try:
-            os.symlink(moved, path)
-        except FileExistsError:
-            pass
-        except OSError:
-            os.replace(moved, path)  # /var/run is full, and an unreachable socket would cause a host reset
 
 
 def remove_if_exists(path: str) -> None:

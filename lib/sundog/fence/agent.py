@@ -35,7 +35,6 @@ from sundog.system.run import CommandResult, Run, run
 
 TITLE = "ClusterLabs fence agent"
 EXAMPLE = "{type: agent, agent: fence_ipmilan, options: {ip: 10.9.0.1}, password_file: /etc/sundog/bmc}"
-KEYS_SINCE = {"secrets": 2, "trust": 2}
 HIDES_REFUSED_LOGIN = True
 Params = Agent
 KEYS = fence_agents.KEYS

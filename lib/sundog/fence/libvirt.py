@@ -37,7 +37,6 @@ EXAMPLE = (
     "{type: libvirt, hosts: [kvm1, kvm2], uuid: 4214a3c8-7b1e-4f52-9d06-5c2e8f1a7b30, user: fence, "
     "key_file: /etc/sundog/kvm-key, known_hosts: /etc/sundog/kvm-hosts}"
 )
-SINCE = 4
 IS_HYPERVISOR = True
 
 #: The reasons for "shut off" which show that the guest ended on this host.

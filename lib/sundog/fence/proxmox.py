@@ -30,7 +30,6 @@ EXAMPLE = (
     "{type: proxmox, hosts: [pve1, pve2], vmid: 101, token: 'fence@pve!sundog', password_file: "
     "/etc/sundog/pve, certificate: /etc/sundog/pve.pem}"
 )
-SINCE = 4
 IS_HYPERVISOR = True
 
 _DEFAULT_PORT = Port(8006)

@@ -17,7 +17,6 @@ from sundog.system.run import Run, run
 
 TITLE = "SCSI-3 persistent reservations"
 EXAMPLE = "{type: scsi, disks: [/dev/rdsk/c0t3d0s2]}"
-KEYS_SINCE = {"devices": 2}
 BLOCKS_DISK_ACCESS = True
 Params = scsi_fencing.Scsi
 KEYS = scsi_fencing.KEYS

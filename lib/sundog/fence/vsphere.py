@@ -34,7 +34,6 @@ EXAMPLE = (
     "{type: vsphere, hosts: [vcenter], uuid: 4214a3c8-7b1e-4f52-9d06-5c2e8f1a7b30, user: "
     "fence@vsphere.local, password_file: /etc/sundog/vsphere, certificate: /etc/sundog/vsphere.pem}"
 )
-SINCE = 4
 IS_HYPERVISOR = True
 
 _PROPERTIES = ("runtime.powerState", "runtime.connectionState", "runtime.question")

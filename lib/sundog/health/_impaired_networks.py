@@ -2,12 +2,11 @@
 
 from collections.abc import Iterator, Mapping
 
-from sundog.core.ledger._features import Feature, supports
 from sundog.health.problem import Problem
 from sundog.messages import msg
 
 
-def find_network_problems(node: str, impaired: Mapping[str, str], ledger_format: int) -> Iterator[Problem]:
+def find_network_problems(node: str, impaired: Mapping[str, str]) -> Iterator[Problem]:
     """`impaired` has the datalink of each network, or "" if its routers are missed."""
     for network, link in impaired.items():
         if link:
@@ -15,5 +14,4 @@ def find_network_problems(node: str, impaired: Mapping[str, str], ledger_format:
         else:
             text = msg("{node} misses answers from the routers of network {network}", node=node, network=network)
         remedy = msg("check the router, the switches and the cables; groups move only if another node is better off")
-        problem = Problem("network-impaired", network, node, text, remedy)
-        yield problem if supports(ledger_format, Feature.NETWORK_GAPS) else problem._replace(code="network-lost")
+        yield Problem("network-impaired", network, node, text, remedy)

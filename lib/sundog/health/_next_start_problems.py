@@ -4,7 +4,6 @@ from collections.abc import Iterator, Sequence
 
 from sundog.core.group.readiness import WARNING, ZONE_OUTDATED, Finding
 from sundog.core.ledger import maintenance
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import Ledger
 from sundog.health.problem import Problem, join_names
 from sundog.messages import join, msg
@@ -27,7 +26,7 @@ def describe_findings(group: str, node: str, findings: Sequence[Finding], ledger
         if found[_MAX_FINDINGS:] or not remedies:
             remedies.append(msg("see 'sundog preflight {group}'", group=group))
         is_suspended = maintenance.find_suspension(ledger.maintenance, group) is not None
-        problem = Problem(
+        yield Problem(
             "next-start-at-risk",
             name,
             node,
@@ -36,8 +35,6 @@ def describe_findings(group: str, node: str, findings: Sequence[Finding], ledger
             group,
             planned=is_suspended or resource in maintenance.suspended_parts(ledger.maintenance, group),
         )
-        # An earlier release would show an unknown code as a missing report.
-        yield problem if supports(ledger.format, Feature.OWNER_CHECKS) else problem._replace(code="check-warning")
 
 
 def _merge_outdated_zones(findings: Sequence[Finding]) -> list[Finding]:

@@ -5,7 +5,6 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from sundog.config._timeout_limit import MAX_CLUSTER_TIMEOUT_S
 from sundog.config.model import Cluster
-from sundog.core.ledger._features import Feature, supports
 from sundog.durations import format_latency
 from sundog.health.evidence import Evidence, SlowDisk
 from sundog.health.problem import Problem, join_names
@@ -21,11 +20,10 @@ _EXCHANGES_IN_TIMEOUT_OF_PAIR = 20
 _ADVICE_MARGIN = 1.25
 
 
-def find_limit_s(cluster: Cluster, ledger_format: int, device: str) -> float | None:
+def find_limit_s(cluster: Cluster, device: str) -> float | None:
     """Return how long an exchange with the device may take, or None if the device is not a disk that is a link."""
     is_pair = len(cluster.nodes) == 2
-    feature = Feature.DISK_RELAY if is_pair else Feature.NOTE_SECTIONS
-    if device not in cluster.linking_disks or not supports(ledger_format, feature):
+    if device not in cluster.linking_disks:
         return None
     return cluster.timing.timeout_s / (_EXCHANGES_IN_TIMEOUT_OF_PAIR if is_pair else _EXCHANGES_IN_TIMEOUT)
 
@@ -37,7 +35,7 @@ def find_slow_disk_problems(evidence: Evidence, others: Sequence[Problem]) -> It
     """
     cluster = evidence.cluster
     for disk in cluster.linking_disks:
-        limit_s = find_limit_s(cluster, evidence.ledger.format, disk)
+        limit_s = find_limit_s(cluster, disk)
         failures = list_disk_failures(disk)
         failed_on = {problem.node for problem in others if (problem.code, problem.name) in failures}
         findings = {

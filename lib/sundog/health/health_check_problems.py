@@ -8,7 +8,6 @@ from sundog._warning_codes import POOL_FILLING
 from sundog.config.model import Cluster, Group, Monitor, Resource
 from sundog.core.group.readiness import FAILS_HERE, SWITCHOVER, Finding
 from sundog.core.ledger import maintenance
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger._patch_run import find_running
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.check_result import BAD
@@ -133,13 +132,8 @@ def describe_standby_warning(group: str, resource: str, node: str, found: Sequen
     )
 
 
-def describe_zone_edit(group: str, node: str, found: Finding, ledger: Ledger) -> Problem:
-    """An earlier release would show an unknown code as a missing report, and drop a standby's problem with `group`."""
-    problem = Problem("zone-edited", f"{group}.{found.resource}", node, found.text, found.remedy)
-    if supports(ledger.format, Feature.ZONE_EDITS):
-        return problem._replace(group=group)
-    has_owner_checks = supports(ledger.format, Feature.OWNER_CHECKS)
-    return problem._replace(code="next-start-at-risk" if has_owner_checks else "check-warning")
+def describe_zone_edit(group: str, node: str, found: Finding) -> Problem:
+    return Problem("zone-edited", f"{group}.{found.resource}", node, found.text, found.remedy, group)
 
 
 def _problem_of_result(name: str, node: str, check: Resource | Monitor, row: Row, remedy: str) -> Problem | None:
@@ -182,20 +176,12 @@ def _describe_filling_pool(node: str, check: Resource | Monitor, warning: str) -
     return Problem("pool-filling", pool, node, warning, remedy)
 
 
-def promote_pool_warnings(problems: Iterable[Problem], ledger: Ledger) -> Iterator[Problem]:
-    """Yield the problems, with `pool-filling` in place of the first warning about the space of each pool.
-
-    An earlier release would show an unknown code as a missing report.
-    """
+def promote_pool_warnings(problems: Iterable[Problem]) -> Iterator[Problem]:
+    """Yield the problems, with `pool-filling` in place of the first warning about the space of each pool."""
     promoted = set()
     for problem in problems:
         pool = problem.filling_pool
-        if (
-            pool is None
-            or problem.planned
-            or pool.name in promoted
-            or not supports(ledger.format, Feature.FILLING_POOLS)
-        ):
+        if pool is None or problem.planned or pool.name in promoted:
             yield problem
         else:
             promoted.add(pool.name)

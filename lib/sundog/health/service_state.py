@@ -19,7 +19,6 @@ from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, STOP_FAILED, GroupEntry, Ledger
 from sundog.core.recovery.retries import transitive_dependencies
 from sundog.health._application_sentence import DOWN, describe_applications
-from sundog.health._legacy_reports import derive_verdict
 from sundog.health.evidence import Evidence
 from sundog.messages import join, msg
 
@@ -147,7 +146,7 @@ def _read_running_applications(group: Group, service: ServiceState, evidence: Ev
         return dict.fromkeys(names, reported)
     elif verdict is None or any(parts.values()):
         others = _describe_pending(entry.owner or "")
-    else:  # the owner runs 0.5.0, or has rebooted
+    else:  # the owner has rebooted
         others = service._replace(applications={})
     states = {}
     for name in names:
@@ -300,7 +299,7 @@ def _read_owners_report(group: str, entry: GroupEntry, evidence: Evidence) -> Se
         return _unknown(NO_REPORT, msg("there is no current health report from {node}", node=owner))
     if any(problem.code == "health-failed" for problem in report.problems):
         return NOT_ASSESSED
-    verdict = derive_verdict(group, entry.epoch, report) if report.verdicts is None else report.verdicts.get(group)
+    verdict = (report.verdicts or {}).get(group)
     if verdict is not None and verdict.epoch == entry.epoch:
         return read_verdict(verdict)
     # The ledger has the start before the owner's next report arrives.

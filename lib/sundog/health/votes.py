@@ -4,7 +4,6 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from sundog.config.model import Cluster
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.vote import voters
 from sundog.health.evidence import Evidence
 from sundog.health.problem import Problem
@@ -25,8 +24,6 @@ def count_votes(evidence: Evidence, problems: Sequence[Problem]) -> VoteCount:
     admitted = evidence.ledger.voters
     names = tuple(sorted(admitted or voters.configured_names(evidence.cluster)))
     codes = {"node-down", "node-detached", "vote-lost"}
-    if not supports(evidence.ledger.format, Feature.NOTE_SECTIONS):
-        codes.add("all-links-lost")  # no votes pass through the quorum device yet
     lost = {problem.name for problem in problems if problem.code in codes}
     if not evidence.has_quorum:
         lost.update(evidence.missing_votes)

@@ -2,7 +2,7 @@
 
 In memory, the text of every entry that this release has written is a `Message`, even if it only quotes a user or
 another program. In a file, such an entry has the key `message_ids`, perhaps with an empty list. Plain text therefore
-comes from an earlier release, and only that may be translated by matching its wording.
+comes from an earlier release, and stays in English.
 
 Earlier releases keep the key when they pass a history record on, and no digest depends on it.
 """

@@ -13,7 +13,6 @@ from sundog.config.size_limits import (
     MAX_FILE_BYTES,
     SHRINK_REMEDY,
     larger_than_limit,
-    require_coordinator_accepts,
     size_of,
 )
 from sundog.config.validation_errors import ERROR
@@ -126,7 +125,6 @@ class InvitingCluster:
         if new.digest == old.digest:
             return msg("the configuration names it already")
         if self.coordinator.running() is not None:
-            require_coordinator_accepts(new.source, new.files, self.coordinator.quorum)
             text, version = self.coordinator.apply(new.source, dict(new.files))
             return text or msg("configuration {version} is in effect", version=version)
         install(new.source, new.files, self.places.etc)

@@ -1,7 +1,7 @@
 """Shows Sundog's messages in the user's language. This module chooses the language.
 
 Code, journal and JSON are in English. translation.py translates a message by its ID where it is displayed. Text from an
-older release has no ID, and is left to records.py and matching.py. See docs/developer/translation.md.
+older release has no ID, and stays in English. See docs/developer/translation.md.
 """
 
 import os

@@ -17,7 +17,6 @@ from sundog.system._known_secrets import remove_known
 
 TITLE = "custom command"
 EXAMPLE = "{type: command, run: /opt/app/bin/ask --deep, user: app}"
-KEYS_SINCE = {"good_statuses": 3, "background": 3, "environment": 3}
 SHELL = "/bin/sh"
 RUNS_COMMANDS = True
 #: Gives a killed command the status 128 + signal. Otherwise ksh93 and bash replace themselves with their last command,

@@ -48,14 +48,10 @@ _WANTS_TLS = (8, 13)
 _SERVER_BUSY = 51  # the two limits may be those of the monitor's user
 
 
-class LdapTlsMode(TlsMode):
-    values_since = {"starttls": 3}
-
-
 class Params(NamedTuple):
     host: Annotated[ServerHost, "the server's address"] = ServerHost("127.0.0.1")
     port: Annotated[Port | None, "the server's port", "389; 636 with `tls: direct`"] = None
-    tls: Annotated[LdapTlsMode | None, "use TLS, from the start or through StartTLS", "no TLS"] = None
+    tls: Annotated[TlsMode | None, "use TLS, from the start or through StartTLS", "no TLS"] = None
     certificate: Annotated[CertificatePolicy, "the TLS certificate to accept"] = CertificatePolicy("any")
     entry: Annotated[Field | None, "an entry that must exist", "the root DSE"] = None
     user: Annotated[Field | None, "the DN to bind as", "no login"] = None

@@ -34,7 +34,6 @@ from sundog.system._known_secrets import remove_known
 
 TITLE = "database (MySQL, MariaDB)"
 EXAMPLE = "{type: mysql, user: monitor, password_file: /etc/sundog/db-password, database: shop, level: write}"
-KEYS_SINCE = {"socket": 3}
 NEEDS = ("pymysql",)
 #: Error numbers by cause. Any other error is a setup problem for an operator to correct.
 BLOCKS_FAILED_HANDSHAKES = True

@@ -18,7 +18,6 @@ from sundog.monitor.parts.onc_rpc import XdrReader, call_procedure, opaque, pack
 
 TITLE = "file server (NFS)"
 EXAMPLE = "{type: nfs, host: 10.0.0.100, share: /export/home}"
-KEYS_SINCE = {"lock_manager": 3}
 HAS_NO_SERVER = True  # the server may be part of the kernel
 #: GETPORT of the port mapper and GETADDR of rpcbind have the same number.
 _GETPORT = 3

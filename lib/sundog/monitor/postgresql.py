@@ -34,7 +34,6 @@ from sundog.system._known_secrets import remove_known
 
 TITLE = "database (PostgreSQL)"
 EXAMPLE = "{type: postgresql, user: monitor, password_file: /etc/sundog/db-password, database: shop, level: write}"
-KEYS_SINCE = {"socket": 3, "starting_is_bad": 4}
 NEEDS = ("pg8000",)
 #: The SQLSTATE of a login to a server that is starting up or shutting down.
 CANNOT_CONNECT_NOW = "57P03"

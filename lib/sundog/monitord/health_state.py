@@ -118,8 +118,6 @@ def _keep_failure(before: HealthState, result: ProbeResult) -> HealthState:
     return after._replace(text=msg("it failed earlier, and has no result now: {text}", text=result.text))
 
 
-#: Commands of earlier versions recognise an unverified monitor by this prefix of its warning, so it must not change.
-#: This version also sends `unverified`.
 UNVERIFIED_PREFIX = msg("it has found nothing good since it was configured")
 #: In the list of verified monitors, this prefix marks the key of one that has failed while it was new.
 DOUBTED = "?"

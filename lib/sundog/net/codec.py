@@ -6,7 +6,7 @@ name. A value that does not match its annotation exactly raises FrameError: noth
 Only trailing fields that a later format added (core/ledger/formats.py) may be omitted, and only while they hold their
 defaults. A sentence that is rendered from a stored cause is sent empty, and the reader renders it again.
 
-From format 4 on, a message for people travels with its ID (net/text_encoding.py). A value that would then be too large
+A message for people travels with its ID (net/text_encoding.py). A value that would then be too large
 is encoded without any IDs, so they never cause a write or a frame to be refused.
 """
 
@@ -24,7 +24,7 @@ from types import UnionType
 from typing import Any
 
 from sundog.core.ledger import formats
-from sundog.core.ledger._features import Feature, supports
+from sundog.core.ledger._features import is_obsolete
 from sundog.core.ledger.ledger import Failure, GroupEntry, Ledger
 from sundog.core.messages import frames
 from sundog.errors import SundogError
@@ -114,7 +114,8 @@ def _serialize(value: Any, plain: Any, wire_format: int = formats.FIRST) -> byte
         english = _pack_json(_ENGLISH_ENCODER.encode(plain).encode())
     # A lease depends on a heartbeat, and each further datagram would make its loss more likely.
     limit = MAX_PAYLOAD_BYTES if isinstance(value, frames.Heartbeat) else MAX_BYTES_WITH_IDS
-    if len(english) > limit or not supports(_ledger_format(value) or wire_format, Feature.MESSAGE_IDS):
+    # A node of an obsolete format may not know IDs, and must be able to read why it is refused.
+    if len(english) > limit or is_obsolete(_ledger_format(value) or wire_format):
         return english
     text = _ID_ENCODER.encode(plain).encode()
     with_ids = _compress(text)

@@ -95,7 +95,7 @@ class HeartbeatLinks:
         self.replay_filter = ReplayFilter(runtime.current().random_bytes(8))
         self.on_final_log: Listeners[Callable[[str, bytes], None]] = Listeners()
         self.indirect_paths = IndirectPaths(loop.time(), name, cluster.timing.beat_s)
-        self.ledger_format = formats.FIRST
+        self.ledger_format = formats.OLDEST
         self._peer_formats: dict[str, int] = {}  # as each node's last heartbeat advertised
         self.received = 0
         self.sent = 0
@@ -484,7 +484,7 @@ class HeartbeatLinks:
     def _choose_routes(self, to: str, body: Body | None) -> Sequence[Route]:
         """Return the routes of the next frame. While the links to the peer fail, a path note goes first."""
         now = self.loop.time()
-        if len(self._peers) > 1 and supports(self.ledger_format, Feature.FORWARDING):
+        if len(self._peers) > 1:
             self.indirect_paths.record_sending(now, to, body)
         if not self.indirect_paths.is_needed(now, to):
             return ()

@@ -1,4 +1,4 @@
-"""Encodes a message for people within a frame or a ledger: as its English, or from format 4 on with its ID.
+"""Encodes a message for people within a frame or a ledger: as its English, or with its ID.
 
 With its ID, a text is the pair [ENGLISH, DESCRIPTION] (sundog.message_codec). The English alone is its value, so nodes
 agree on a ledger whether or not the IDs have reached them.

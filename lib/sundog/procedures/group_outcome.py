@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from sundog.control._legacy_replies import cause_of
 from sundog.messages import join, msg
 from sundog.procedures import group_causes
 from sundog.terminal.formatting import describe_service_cause, has_service_state, is_unconfirmed
@@ -48,17 +47,17 @@ class GoalOutcome(NamedTuple):
 
 
 def is_restarting(entry: GroupStatus) -> bool:
-    return cause_of(entry)["code"] == group_causes.RESTART_REQUESTED
+    return entry["cause"]["code"] == group_causes.RESTART_REQUESTED
 
 
 def is_in_use(entry: GroupStatus) -> bool:
     """Return whether the group's graceful stop was aborted because of blocking processes."""
-    return cause_of(entry)["code"] == group_causes.STOP_ABORTED
+    return entry["cause"]["code"] == group_causes.STOP_ABORTED
 
 
 def is_partly_active(entry: GroupStatus) -> bool:
     """Return whether Pacemaker runs some resources of the group, and will not start the others."""
-    return cause_of(entry)["code"] == PARTLY_ACTIVE
+    return entry["cause"]["code"] == PARTLY_ACTIVE
 
 
 def with_owner(status: ClusterStatus, entry: GroupStatus) -> OwnedGroup:
@@ -75,7 +74,7 @@ def has_lost_owner(entry: GroupStatus) -> bool:
     The ledger lists the group as online until the dead owner is fenced, or until its lease has expired.
     """
     return entry["state"] != "offline" and (
-        cause_of(entry)["code"] == group_causes.WAITS_FOR_FENCE or bool(entry.get("owner_lost"))
+        entry["cause"]["code"] == group_causes.WAITS_FOR_FENCE or bool(entry.get("owner_lost"))
     )
 
 
@@ -176,7 +175,7 @@ def fencing_failure(goal: GroupGoal, now: GroupStatus) -> GoalOutcome | None:
 
     Such a group cannot start anywhere while the fence devices keep failing.
     """
-    cause = cause_of(now)
+    cause = now["cause"]
     if cause["code"] != group_causes.WAITS_FOR_FENCE or not cause.get("detail"):
         return None
     node = cause.get("node") or now["owner"]
@@ -243,7 +242,7 @@ def aborted_stop(goal: GroupGoal, now: GroupStatus | None) -> GoalOutcome | None
             "try again when that cause is gone; to stop the group even if it cannot start again, run: {command}",
             command=f"{command} && sundog group online {goal.group} --node {now['owner']}",
         )
-    if cause_of(now).get("node"):
+    if now["cause"].get("node"):
         remedy = msg("see 'sundog replica list', and repeat the command when the replica has caught up")
     return GoalOutcome(
         False,
@@ -251,7 +250,7 @@ def aborted_stop(goal: GroupGoal, now: GroupStatus | None) -> GoalOutcome | None
             "the stop of {group} was aborted, and it remains on {owner}: {detail}",
             group=goal.group,
             owner=now["owner"],
-            detail=cause_of(now).get("detail", ""),
+            detail=now["cause"].get("detail", ""),
         ),
         remedy,
         group_causes.STOP_ABORTED,

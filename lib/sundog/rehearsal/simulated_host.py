@@ -7,7 +7,6 @@ from sundog._interfaces.fence_type import load_fence_type_or_defaults
 from sundog.core.group.service_verdict import assess_service
 from sundog.core.lead.link_health import INDIRECT_PREFIX
 from sundog.core.ledger import incarnation
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.messages import effects, events
 from sundog.core.messages.check_result import failed_check
 from sundog.core.messages.frames import Body
@@ -166,7 +165,7 @@ class RehearsalHost:
     def _find_indirect_path(self, to: str) -> list[str]:
         """Return the link through the first running node that has a network to both ends, if there is one."""
         for name, host in self._hosts.items():
-            can_forward = host.node is not None and supports(host.node.ledger.format, Feature.FORWARDING)
+            can_forward = host.node is not None
             if can_forward and self.site.shares_network(self.name, name) and self.site.shares_network(name, to):
                 return [INDIRECT_PREFIX + name]
         return []

@@ -90,7 +90,6 @@ class IncomingRound:
         return plan.cleanup
 
     def _plan_stage(self, view: PoolView) -> Plan:
-        view = replace(view, may_downgrade=self._context.duties.may_downgrade)
         return plan_round(confirm_writes(self._context.zfs, view), self.manifest, self._modified)
 
     def _read_after(self, view: PoolView, steps: Sequence[PlanStep]) -> PoolView:

@@ -129,7 +129,6 @@ class DutyList:
     tasks: tuple[ReplicaTask, ...] = ()
     is_waiting: bool = False  # the coordinator has just started and knows no duties yet, so the earlier ones remain
     shared: tuple[str, ...] = ()  # the datasets on shared pools, which the service must never import
-    may_downgrade: bool = False  # as in PoolView
     shared_elsewhere: tuple[str, ...] = ()  # the datasets whose local pool has the name of other nodes' shared pool
 
 

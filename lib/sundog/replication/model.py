@@ -77,7 +77,6 @@ class PoolView:
     store: Tree
     stream_format: str
     can_send_raw: bool = False
-    may_downgrade: bool = False  # 0.5.0 may yet get this copy, and would prune the snapshots taken on a standby
 
 
 class BranchPoint(NamedTuple):

@@ -5,7 +5,6 @@ All functions raise ZfsError. Mounting and unmounting the replica are left to th
 
 import time
 from collections.abc import Sequence
-from dataclasses import replace
 
 from sundog.errors import SundogError
 from sundog.messages import msg
@@ -48,7 +47,6 @@ def take_over(
     directory: str = receive_guard.DIRECTORY,
     may_import: bool = True,
     restore: Sequence[int] = (),
-    may_downgrade: bool = False,
     pool_guid: str = "",
 ) -> None:
     """Make the local copy the source: import its pool, end all receives, and roll back to the last complete round.
@@ -67,7 +65,7 @@ def take_over(
     guard = ReceiveGuard(dataset, directory)
 
     def plan_stage(view: PoolView) -> Plan:
-        view = replace(confirm_standby_writes(zfs, view), may_downgrade=may_downgrade)
+        view = confirm_standby_writes(zfs, view)
         return plan_restore(view, token, *restore) if restore else plan_takeover(view, token, may_adopt=may_adopt)
 
     try:

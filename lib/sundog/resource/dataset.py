@@ -27,7 +27,6 @@ TITLE = "ZFS dataset"
 DRILL_ROLE = "dataset"
 EXAMPLE = "{type: dataset, dataset: shopweb/orders, quota: 200G}"
 INSPECT_COMMAND = "zfs list -r -o space,mounted {dataset}"
-SINCE = 2
 RECOVERY_ROLE = "support"
 STARTING_TEXT = msg("is being mounted")
 STOPPING_TEXT = msg("is being unmounted")

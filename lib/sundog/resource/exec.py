@@ -68,14 +68,12 @@ if TYPE_CHECKING:
 TITLE = "command"
 DRILL_ROLE = "command"
 EXAMPLE = "{type: exec, start: '/opt/app/bin/app --daemon', stop: /opt/app/bin/stop, user: app}"
-KEYS_SINCE = {"stop_timeout": 2, "pidfile": 3, "oneshot": 3, "background": 3, "environment": 3, "zone": 4, "drill": 4}
 PLATFORMS = ("solaris", "linux")
 IN_CONTRACT = HAS_UNSHARED_PROBE = RUNS_COMMANDS = True
 
 INSTANCE_PREFIX = "svc:/system/sundog/resource/exec:"
 DEFAULT_TIMEOUT_S = 60.0
 MAX_TIMEOUT_S = 12 * 3600.0
-LEGACY_MAX_TIMEOUT_S = 9 * 60.0
 # The lowest SMF timeout of the start method, and the time that the method needs besides the command.
 MIN_START_METHOD_TIMEOUT_S = 600
 START_MARGIN_S = 60
@@ -102,10 +100,6 @@ class CommandTimeout(Duration):
     def objection(cls, text: str) -> str:
         problem = super().objection(text)
         return problem or (msg("it is longer than 12h") if Duration(text).seconds > MAX_TIMEOUT_S else "")
-
-    @property
-    def since(self) -> int:
-        return 3 if self.seconds > LEGACY_MAX_TIMEOUT_S else 1
 
 
 class LeftNoProcess(ConfigProblem):
@@ -205,30 +199,10 @@ def _is_one_call(command: str) -> bool:
     return set(command.rstrip("& ").replace(">&", ">")).isdisjoint(";&|\n")
 
 
-def list_format_4_keys(params: Params) -> list[str]:
-    return _list_keys_of_format(params, 4)
-
-
-def _list_keys_of_format(params: Params, since: int) -> list[str]:
-    return [key for key in KEYS_SINCE if KEYS_SINCE[key] == since and getattr(params, key, None) is not None]
-
-
 def _in_zone(host: Host, params: Params, fmri: str) -> "ZoneCommands":
     from sundog.resource.parts.exec_in_zone import ZoneCommands
 
     return ZoneCommands(host, params.zone or "", params.user, fmri)
-
-
-def list_format_3_keys(params: Params) -> list[str]:
-    limits = {"timeout": params.timeout, "stop_timeout": params.stop_timeout}
-    return [
-        *_list_keys_of_format(params, 3),
-        *(
-            msg("{key} above 9m", key=key)
-            for key, limit in limits.items()
-            if limit and limit.seconds > LEGACY_MAX_TIMEOUT_S
-        ),
-    ]
 
 
 def _is_exec_unit(name: str) -> bool:
@@ -805,7 +779,7 @@ def read_identities(host: Host, params: Params) -> dict[str, str]:
     locations = exec_program_checks.program_locations(host, (params.start, params.stop, params.probe))
     if params.user is not None:
         locations.update(_account_checks.record_ids(host.run, [_account_checks.HostAccount(params.user)]))
-    if list_format_3_keys(params):
+    if not exec_legacy.could_be_inherited(params):
         return locations
     return {**locations, **exec_legacy.read_identities(host.run, host.fmri, params.start)}
 

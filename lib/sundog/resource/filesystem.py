@@ -26,7 +26,6 @@ TITLE = "file system on a shared disk"
 DRILL_ROLE = "other-storage"
 EXAMPLE = "{type: filesystem, device: /dev/dsk/c0t1d0s0, mountpoint: /shop}"
 INSPECT_COMMAND = "df -h {mountpoint}; iostat -En"
-SINCE = 2
 #: Without logging, fsck reads the whole disk.
 METHOD_TIMEOUTS_S = (7200, 600)
 RECOVERY_ROLE = "support"

@@ -28,7 +28,6 @@ TITLE = "floating IP address"
 DRILL_ROLE = "address"
 EXAMPLE = "{type: floating-ip, address: 10.0.0.100/24}"
 INSPECT_COMMAND = "dladm show-link; ipadm show-addr"
-KEYS_SINCE = {"zone": 2}
 METHOD_TIMEOUTS_S = (120, 120)
 RECOVERY_ROLE = "support"
 STARTING_TEXT = msg("is being configured")

@@ -39,7 +39,6 @@ from sundog.system.run import CommandResult
 
 TITLE = "DNS name"
 EXAMPLE = "{type: hostname, name: shop.example.com, server: 10.0.0.53, key_file: /etc/sundog/dns.key}"
-SINCE = 2
 METHOD_TIMEOUTS_S = (120, 60)
 RECOVERY_ROLE = "support"
 STARTING_TEXT = msg("is being updated in DNS")

@@ -30,8 +30,6 @@ from sundog.system.run import CommandResult
 
 TITLE = "iSCSI target"
 EXAMPLE = "{type: iscsi-target, target: 'iqn.2026-01.com.example:shop', volumes: [shopweb/disk1], host_groups: [esx]}"
-SINCE = 2
-KEYS_SINCE = {"volumes_below": 5, "host_groups": 5, "chap_secret_file": 5, "chap_user": 5}
 METHOD_TIMEOUTS_S = (300, 300)
 STARTING_TEXT = msg("is being brought online")
 STOPPING_TEXT = msg("is being taken offline")

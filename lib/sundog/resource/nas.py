@@ -23,7 +23,6 @@ TITLE = "NFS mount"
 DRILL_ROLE = "other-storage"
 EXAMPLE = "{type: nas, source: 'filer:/export/shop', mountpoint: /shop}"
 INSPECT_COMMAND = "nfsstat -m {mountpoint}"
-SINCE = 2
 METHOD_TIMEOUTS_S = (120, 300)
 RECOVERY_ROLE = "support"
 STARTING_TEXT = msg("is being mounted")

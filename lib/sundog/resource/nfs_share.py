@@ -46,8 +46,6 @@ from sundog.system.log import log
 
 TITLE = "NFS share"
 EXAMPLE = "{type: nfs-share, path: /shop/files, options: 'rw=@10.0.0.0/24'}"
-SINCE = 2
-KEYS_SINCE = {"dataset": 5}
 STARTING_TEXT = msg("is being shared")
 STOPPING_TEXT = msg("is being unshared")
 

@@ -32,8 +32,6 @@ from sundog.solaris.host import Host
 
 TITLE = "OCF resource agent"
 EXAMPLE = "{type: ocf, agent: 'heartbeat:symlink', params: {link: /etc/shop.conf, target: /shop/shop.conf}}"
-SINCE = 3
-KEYS_SINCE = {"shell": 4}
 PLATFORMS = ("solaris", "linux")
 HAS_UNSHARED_PROBE = True
 MAY_RUN_SERVER = True
@@ -169,14 +167,6 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
     from sundog.resource.parts.ocf.standby import check_standby
 
     return check_standby(OcfAgent(params), known)
-
-
-def list_format_3_keys(params: Params) -> list[str]:
-    return ["type: ocf"]
-
-
-def list_format_4_keys(params: Params) -> list[str]:
-    return ["shell"] if params.shell else []
 
 
 def get_stop_limit_s(params: Params) -> int:

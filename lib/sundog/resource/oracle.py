@@ -40,7 +40,6 @@ TITLE = "Oracle instance and listener"
 DRILL_ROLE = "database"
 RECOVERS_AT_START = True
 EXAMPLE = "{type: oracle, home: /u01/app/oracle/product/19c, sid: SHOP, listener: LISTENER}"
-SINCE = 3
 PLATFORMS = ("solaris", "linux")
 IN_CONTRACT = HAS_UNSHARED_PROBE = USES_SURROUNDINGS = True
 
@@ -397,7 +396,6 @@ list_standby_warnings = _hooks.list_standby_warnings
 find_activity = _hooks.find_activity
 is_active_in_zone = _hooks.is_active_in_zone
 is_restarted_on_exit = _hooks.is_restarted_on_exit
-list_format_3_keys = _hooks.list_format_3_keys
 get_start_limit_s = _hooks.get_start_limit_s
 get_stop_limit_s = _hooks.get_stop_limit_s
 get_smf_properties = _hooks.get_smf_properties

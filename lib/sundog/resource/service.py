@@ -38,7 +38,6 @@ if TYPE_CHECKING:
 TITLE = "SMF service or systemd unit"
 DRILL_ROLE = "service"
 EXAMPLE = "{type: service, fmri: 'svc:/network/http:apache24'}"
-KEYS_SINCE = {"unit": 3, "zone": 4}
 PLATFORMS = ("solaris", "linux")
 WARNS_ON_STANDBY = True
 
@@ -106,10 +105,6 @@ def is_restarted_on_exit(params: Params) -> bool:
 
 def get_host_service(params: Params) -> str:
     return "" if params.zone else params.service
-
-
-def list_format_4_keys(params: Params) -> list[str]:
-    return ["zone"] if params.zone else []
 
 
 def _smf_of(host: Host, params: Params) -> Run:

@@ -20,7 +20,6 @@ from sundog.solaris.storage import shares
 
 TITLE = "SMB share"
 EXAMPLE = "{type: smb-share, path: /shop/files, name: files, options: 'rw=@10.0.0.0/24'}"
-SINCE = 2
 STARTING_TEXT = msg("is being shared")
 STOPPING_TEXT = msg("is being unshared")
 

@@ -27,7 +27,6 @@ from sundog.system.run import CommandFailed, CommandResult
 TITLE = "virtual network interface"
 EXAMPLE = "{type: vnic, vnic: shop0, over: net0, mac: '2:8:20:1:2:3'}"
 INSPECT_COMMAND = "dladm show-link"
-SINCE = 2
 METHOD_TIMEOUTS_S = (120, 120)
 RECOVERY_ROLE = "support"
 STARTING_TEXT = msg("is being created")

@@ -29,8 +29,6 @@ TITLE = "replicated ZFS dataset"
 DRILL_ROLE = "dataset"
 EXAMPLE = "{type: zfs-replica, dataset: tank/shop, max_loss: 60s}"
 INSPECT_COMMAND = "zpool status -xv; zfs list -o space"
-SINCE = 3
-KEYS_SINCE = {"standbys": 4}
 METHOD_TIMEOUTS_S = (1800, 1800)
 RECOVERY_ROLE = "storage"
 STARTING_TEXT = msg("is being taken over")
@@ -95,7 +93,6 @@ def start(host: Host, params: Params, permit: Permit) -> None:
         position=terms.get("position", ()),
         may_import=dataset not in permit.shared_replicas,
         restore=terms.get("restore", ()),
-        may_downgrade=terms.get("may_downgrade", True),
         pool_guid=read_pool_guid(dataset.pool),
     )
     replica_pool.keep_from_boot(host, dataset)
@@ -301,10 +298,6 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
         if failed.done.timed_out:
             problems.append(CodedProblem("not-checked", failed.what, failed.remedy, is_doubtful=True))
     return problems
-
-
-def list_format_3_keys(params: Params) -> list[str]:
-    return ["type: zfs-replica"]
 
 
 def describe_leftovers(params: Params) -> Problem:

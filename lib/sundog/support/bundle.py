@@ -185,7 +185,7 @@ def version_text() -> str:
 def status_text(status: ClusterStatus) -> str:
     from sundog.terminal.status_overview import render_overview
 
-    return render_overview(status, {}, formatting.TerminalSize()) + "\n"
+    return render_overview(status, formatting.TerminalSize()) + "\n"
 
 
 def host_check_text() -> str:

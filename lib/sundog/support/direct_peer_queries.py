@@ -5,7 +5,6 @@ from collections.abc import Mapping
 from typing import Any
 
 from sundog import runtime
-from sundog.control._legacy_replies import add_missing_fields
 from sundog.control.client import CLUSTER_FILE, CONTROL
 from sundog.errors import SundogError
 from sundog.json_types import Answer
@@ -34,7 +33,7 @@ def fetch_status(node: str = "") -> Answer:
         reply = run(peers.ask(node, request, TIMEOUT_S))
     else:
         _, reply = run(peers.ask_any(request, lambda answer: is_in_cluster(answer["status"]), TIMEOUT_S))
-    return dict(add_missing_fields(reply)["status"])
+    return dict(reply["status"])
 
 
 def fetch_member_status(control: str) -> Answer | None:

@@ -8,7 +8,6 @@ from typing import Any
 
 import click
 
-from sundog.control._legacy_replies import code_of
 from sundog.control.client import NoDaemon, Refused
 from sundog.control.operation_table import UNKNOWN_OP
 from sundog.incident import journal_entries
@@ -29,7 +28,7 @@ def read_cluster_journal(session: DiagnosticClient, lines: int, follow: bool, ch
         # To follow the journals, the position of the end of each is needed.
         answer = session.control.ask(**choice.request(min(max(lines, RECENT_ENTRIES * follow), MAX_LINES)))
     except Refused as error:
-        if code_of(error) != UNKNOWN_OP:
+        if error.code != UNKNOWN_OP:
             raise
         yield from read_local_journal(session, lines, follow, choice)
         return

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Any, NamedTuple, cast
 
 from sundog.durations import format_duration
 from sundog.language import current_language
-from sundog.language.records import localise_entry, localise_reason
 from sundog.language.translation import translate
+from sundog.message_codec import restore
 from sundog.messages import join, msg, plain
 from sundog.system.log import sanitize
 from sundog.terminal._resource_states import FAILED, label_application, label_instance
@@ -336,7 +336,7 @@ def _describe_last_known(known: LastKnownService) -> str:
 
 
 def _label_without_service(status: ClusterStatus, group: GroupStatus) -> str:
-    """Return the state of a group under Pacemaker, or in the status of an earlier release."""
+    """Return the state of a group under Pacemaker."""
     if is_unconfirmed(group) or is_only_remembered(status):
         return "unknown"
     if group["state"] == "online" and not status.get("leader") and _has_only_stopped_resources(group):
@@ -359,13 +359,13 @@ def is_unconfirmed(group: GroupStatus) -> bool:
 
 
 def has_service_state(group: GroupPlacement, *states: str) -> bool:
-    """Return whether the coordinator reports one of these states. Pacemaker and earlier releases report none."""
+    """Return whether the coordinator reports one of these states. Pacemaker reports none."""
     return "service" in group and group["service"]["state"] in states
 
 
 def format_reason(group: GroupPlacement) -> str:
     """Return the reason for the group's state, and the time since which it applies."""
-    return _with_time(localise_reason(str(group.get("why") or ""), group.get("cause")), group)
+    return _with_time(translate(str(group.get("why") or "")), group)
 
 
 def _with_time(text: str, group: GroupPlacement) -> str:
@@ -501,6 +501,11 @@ def format_journal_entry(entry: JournalEntry) -> str:
     about = " ".join(word for word in (entry.get("group"), entry.get("node")) if word)
     about = f"[{entry['host']}] {about:<12}" if entry.get("host") else about
     severity = pad(word(entry["severity"]), 7)
-    line = printable(f"{entry['time']}  {severity}  {entry['code']:<16}  {about:<12}  {localise_entry(entry)}")
+    line = printable(f"{entry['time']}  {severity}  {entry['code']:<16}  {about:<12}  {translate_entry(entry)}")
     colour = {"error": "red", "warning": "yellow"}.get(entry["severity"])
     return coloured(line, colour) if colour and sys.stdout.isatty() else line
+
+
+def translate_entry(entry: Mapping[str, Any]) -> str:
+    """Return the text of a journal entry in this process's language. An entry without message IDs stays in English."""
+    return translate(str(restore(entry)["text"]))

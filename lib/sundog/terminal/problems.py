@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from sundog.health.problem import join_names
 from sundog.health.problem_folds import fold_problems
-from sundog.language.records import localise_problem
+from sundog.language.translation import translate
 from sundog.messages import join, msg
 from sundog.terminal import formatting
 
@@ -28,7 +28,7 @@ _SHORT_FORMS = {
 
 def describe(problem: HealthProblem) -> str:
     """Return the message with its age and remedy."""
-    message, remedy = (formatting.printable(localise_problem(problem, key)) for key in ("message", "remedy"))
+    message, remedy = (formatting.printable(translate(problem[key])) for key in ("message", "remedy"))
     return msg(
         "{message} ({age}); {remedy}",
         message=message,
@@ -38,7 +38,7 @@ def describe(problem: HealthProblem) -> str:
 
 
 def describe_notice(notice: HealthNotice) -> str:
-    return join("; ", (formatting.printable(localise_problem(notice, key)) for key in ("message", "remedy")))
+    return join("; ", (formatting.printable(translate(notice[key])) for key in ("message", "remedy")))
 
 
 def format_problems(
@@ -73,7 +73,7 @@ def _omit_waiting_groups(root: HealthProblem, consequences: Sequence[HealthProbl
 def _describe_consequence(problem: HealthProblem) -> str:
     if problem["code"] in _SHORT_FORMS:
         return _SHORT_FORMS[problem["code"]].format(group=problem["group"], node=problem["node"])
-    return formatting.printable(localise_problem(problem, "message"))
+    return formatting.printable(translate(problem["message"]))
 
 
 def _format_alike(

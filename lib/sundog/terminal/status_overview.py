@@ -7,13 +7,11 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
 from sundog import platforms
-from sundog.control._legacy_replies import scope_of
 from sundog.health.problem_codes import OUTAGE_CODES
 from sundog.health.problem_folds import fold_problems
 from sundog.language.translation import translate
 from sundog.messages import join, msg
 from sundog.terminal import drills, formatting, node_roles, problems, replicas
-from sundog.terminal._legacy_status import StandbyProblems, derive_overview
 from sundog.terminal._status_notes import (
     dropped_frame_lines,
     untrusted_probe_lines,
@@ -37,7 +35,6 @@ _HEALTH_COLOURS = {"ok": "green", "critical": "red"}
 
 def render_overview(
     status: ClusterStatus,
-    without_standby: StandbyProblems,
     page: TerminalSize,
     every: bool = False,
     remote: bool = False,
@@ -49,17 +46,11 @@ def render_overview(
     node. `zones` limits the list of zones to these GROUP.RESOURCEs.
     """
     first = _headline(status, remote)
-    if status.get("mode") == "single":
-        without_standby = {}
     waits = "" if _reports_lost_quorum(status) else status.get("waits")
     lines = [line for text in (first, waits) if text for line in formatting.wrap_text(text, page.width)]
-    if "problems" in status:
-        troubled = [name for name, group in status["groups"].items() if not group.get("serving")]
-        lines += health_lines(status, page, every)
-        notes = [*dropped_frame_lines(status), *unverified_monitor_lines(status), *untrusted_probe_lines(status)]
-    else:
-        troubled, derived, notes = derive_overview(status, without_standby)
-        lines += render_section(msg("PROBLEMS"), derived, page, "red")
+    troubled = [name for name, group in status["groups"].items() if not group.get("serving")]
+    lines += health_lines(status, page, every)
+    notes = [*dropped_frame_lines(status), *unverified_monitor_lines(status), *untrusted_probe_lines(status)]
     lines += render_section(
         msg("MAINTENANCE"),
         [*_patch_lines(status), *maintenance_lines(status), *_stop_lines(status), *detached_node_lines(status)],
@@ -310,7 +301,7 @@ def is_settled(group: GroupStatus) -> bool:
 def move_blocking_maintenance_lines(status: ClusterStatus) -> list[str]:
     """Return the maintenance records that keep groups from moving."""
     records = status.get("maintenance") or ()
-    return describe_records(entry for entry in records if "factor" not in entry and not scope_of(entry)["name"])
+    return describe_records(entry for entry in records if "factor" not in entry and not entry["scope"]["name"])
 
 
 def long_lease_lines(status: ClusterStatus) -> list[str]:

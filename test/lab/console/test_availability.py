@@ -7,11 +7,12 @@ from playwright.sync_api import expect
 
 from lab.console.fake_coordinator import fake_coordinator_at, healthy_status
 from lab.console.window import DESKTOP, PHONE
-from sundog.language.matching import translate_line
+from sundog.language.translation import translate
+from sundog.messages import msg_plural
 from unit.console.console_server import serve
 
 NOW = int(time.time())
-FAILURE = "failed here once (server: start command /bin/sh failed with status 1; see its output in the log: svcs -L x)"
+FAILURE = msg_plural("failed here once", "failed here {count} times", 1)
 MONITOR = {"group": "db", "monitor": "sql", "type": "postgresql", "node": "n2", "state": "good", "said": "fine"}
 #: The number of the canvas's pixels that have the colour of a variable of the style sheet.
 COUNT_PIXELS = """(canvas, variable) => {
@@ -104,11 +105,11 @@ def test_a_phone_shows_the_latest_day(window):
         window.page.set_viewport_size(DESKTOP)
 
 
-def test_the_reason_of_a_failed_start_is_japanese_within_its_parentheses(window):
+def test_the_reason_of_a_failed_start_is_japanese(window):
     window.go("cluster/shop/availability")
     window.prefer("ja")
     try:
-        expect(window.row("web")).to_contain_text(translate_line(FAILURE, "ja"))
+        expect(window.row("web")).to_contain_text(translate(FAILURE, "ja"))
     finally:
         window.prefer("en")
 

@@ -8,6 +8,7 @@ from playwright.sync_api import expect
 from lab.console.fake_coordinator import fake_coordinator_at, healthy_status
 from lab.console.window import open_window
 from sundog.health.problem import Problem, overall_health
+from sundog.messages import msg
 from sundog.replication.duties import FullCopyProgress
 from sunlab.demo.shop import PARTS
 from unit.console.console_server import serve, until
@@ -70,12 +71,14 @@ def test_ten_thousand_events_come_in_pages(window, annex):
     annex.entries = []
 
 
-def test_events_are_translated_by_their_fields_and_searched_as_shown(window, annex):
+def test_events_are_translated_and_searched_as_shown(window, annex):
     common = {"time": "2026-01-01T00:00:00Z", "severity": "notice", "group": "web", "host": "n1"}
-    cause = {"code": "drained", "node": "n1", "detail": f"{MARKUP}; first start"}
-    text = f"group web moves from n1 to n2: an operator drained n1: {cause['detail']}"
+    reason = msg("an operator drained {node}: {detail}", node="n1", detail=f"{MARKUP}; first start")
+    text = msg(
+        "group {group} moves from {owner} to {target}: {reason}", group="web", owner="n1", target="n2", reason=reason
+    )
     annex.entries = [
-        {**common, "code": "MOVE", "text": text, "fields": {"cause": cause}},
+        {**common, "code": "MOVE", "text": text},
         {**common, "code": "GROUP-WELL", "text": "group web is healthy again on n2"},
     ]
     window.go("cluster/annex/events")
@@ -190,7 +193,13 @@ def test_the_problems_are_shown_with_their_remedies_as_text_and_in_japanese(wind
     show(
         with_problems(
             Problem("group-owner-down", MARKUP, "n1", f"group {MARKUP} may not be serving", f"see {MARKUP}", MARKUP),
-            Problem("layout-failed", "n1", "n1", "n1 cannot apply the configuration: the disk is full", "free space"),
+            Problem(
+                "layout-failed",
+                "n1",
+                "n1",
+                msg("{node} cannot apply the configuration: {cause}", node="n1", cause="the disk is full"),
+                "free space",
+            ),
         )
     )
     rows = window.field("Problems").locator(".alarm")
@@ -221,26 +230,6 @@ def test_page_shows_the_coordinators_health_and_derives_none(window, show):
     show({**STATUS, "leader": None, "groups": groups})
     expect(window.chip("n2", "constructor")).to_contain_text("unknown")
     expect(pill).to_have_text("healthy")
-
-
-def test_the_health_of_an_earlier_coordinator_is_unknown_and_its_maintenance_can_be_ended(window, show):
-    def without(entry, *keys):
-        return {key: value for key, value in entry.items() if key not in keys}
-
-    drain = {"what": "node n2", "done": "drained", "reason": "patch", "by": "ann", "since": 1, "until": None}
-    show(
-        {
-            **without(STATUS, "health", "problems"),
-            "maintenance": [drain],
-            "groups": {name: without(group, "serving", "cause") for name, group in STATUS["groups"].items()},
-        }
-    )
-    expect(window.main.locator(".pill")).to_have_text("unknown")
-    expect(window.main).to_contain_text("earlier version of Sundog")
-    expect(window.chip("n2", "constructor")).to_contain_text("online (unverified)")
-    window.button("Resume").click()
-    expect(window.dialog).to_contain_text("sundog node resume n2")
-    window.confirm("Cancel")
 
 
 def test_tabs_share_one_stream_and_it_outlives_the_tab_that_has_it(window, console, annex):

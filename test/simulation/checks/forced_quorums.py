@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 
 from simulation.checks.chosen_ledgers import LedgerChain
 from sundog.core.lead import forced_quorum
-from sundog.core.ledger import forced_quorum_generations, formats
+from sundog.core.ledger import forced_quorum_generations
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger_generation_filter import generation_of
 from sundog.core.messages.events import QuorumForced
@@ -136,7 +136,7 @@ class ForcedQuorums:
         """Return whether quorum was forced on one of the group's nodes at another site, which the host counts on."""
         cluster = self.world.known_cluster(machine)
         ledger = machine.stored.ledger
-        if not group or ledger.format < formats.FIFTH:
+        if not group:
             return False
         return any(
             cluster.nodes[node].site != cluster.nodes[machine.name].site

@@ -30,7 +30,6 @@ from simulation.checks import exemptions
 from simulation.checks.group_waits import WaitChecker
 from sundog.config.model import DiskHolder
 from sundog.config.sections.quorum_devices import ENSEMBLE
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import STOP_FAILED
 from sundog.core.vote import paxos, voters
 
@@ -333,7 +332,6 @@ class LivenessChecker:
         ]
         has_disk_link = (
             len(world.machines) <= 8
-            and supports(world.invariants.latest.format, Feature.NOTE_SECTIONS)
             and self._too_slow_at < since
             and all(at < since for at in self._lagged.values())
             and any(
@@ -346,7 +344,6 @@ class LivenessChecker:
         return (
             len(world.machines) == len(world.cluster.nodes)
             and (has_disk_link or len(world.machines) == 2)
-            and supports(world.invariants.latest.format, Feature.DISK_RELAY)
             and all(at < since for at in self._no_path.values())
             and all(
                 world.is_up(key)

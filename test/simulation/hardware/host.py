@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 from simulation.hardware.health_checks import SimulatedMonitord
 from simulation.hardware.smf import SimulatedSmf
 from simulation.timeline import Clock
-from sundog.config.model import Cluster, DiskHolder
+from sundog.config.model import Cluster
 from sundog.core.messages.effects import VoteState
 from sundog.core.node import Node
 from sundog.core.vote.voters import AFTER_LOSS_SUFFIX
@@ -46,7 +46,6 @@ class SimulatedHost:
         self.pace = self.timing  # the timing that its coordinator currently uses
         self.leased_by = self.timing  # the timing of its newest lease
         self.stored_configs: set[str] = set()  # on disk: digests of the stored configurations
-        self.holders: dict[str, DiskHolder] = {}  # on disk: quorum devices of this and earlier configurations
         self.left = ""  # why the coordinator has exited permanently
         self.deadline: float | None = None
         self.final_deadline: float | None = None  # of an announced reset; `deadline` is never later

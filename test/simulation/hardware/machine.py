@@ -14,7 +14,7 @@ from simulation.hardware.network import Frame
 from simulation.hardware.rechecks import Rechecker
 from simulation.timeline import Clock
 from sundog.config.model import Timing
-from sundog.core.ledger import formats, incarnation
+from sundog.core.ledger import incarnation
 from sundog.core.member.clock_jumps import ClockJumpDetector
 from sundog.core.messages import effects, events
 from sundog.core.messages.effects import Effect
@@ -128,9 +128,8 @@ class Machine(SimulatedHost):
             if self._is_file_edited and self.timeout_s != cluster.timing.timeout_s:
                 cluster = replace(cluster, source=f"{cluster.source}, timeout {self.timeout_s}")
             cluster = replace(cluster, timing=Timing(self.timeout_s))
-        self.holders.update(cluster.holders)
         self.node = Node(
-            replace(cluster, retired=self.holders if self.stored.ledger.format < formats.FIFTH else {}),
+            cluster,
             self.name,
             Boot(self.boot_id, self.incarnation, self.hostid, self.distrusted),
             self.stored,

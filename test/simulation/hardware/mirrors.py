@@ -14,7 +14,7 @@ from zlib import crc32
 
 from sundog.core.group import stale_pool_devices
 from sundog.core.group.stale_pool_devices import DeviceLabel, DeviceState, Vdev
-from sundog.core.ledger import device_tags, formats
+from sundog.core.ledger import device_tags
 from sundog.core.ledger.device_tags import Tags
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.pool_devices import PoolDevices
@@ -157,7 +157,7 @@ class Mirror:
     def check(self, machine: "Machine", group: str) -> None:
         """Check the pool's devices as daemon/groups/pool_device_tracking.py does."""
         node = machine.node
-        if node is None or self.owner is not machine or node.ledger.format < formats.THIRD:
+        if node is None or self.owner is not machine:
             return
         entry = node.ledger.groups.get(group)
         if entry is None:
@@ -196,7 +196,6 @@ class Mirror:
             and world.is_up(machine.key)
             and not machine.is_paused_past_lease
             and machine.disturbed_at < world.now - CHECK_S
-            and node.ledger.format >= formats.THIRD
             and (node.lease_until or 0.0) > machine.clock.read()
         )
         half.reported_s = half.reported_s + CHECK_S if can_report else 0.0

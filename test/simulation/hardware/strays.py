@@ -11,7 +11,6 @@ Nor does an owner give a permit to a resource that its ledger shows to be active
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import NEW_ENTRY, Ledger
 from sundog.core.messages.events import StraysFound
 from sundog.core.messages.frames import StrayReport
@@ -113,8 +112,7 @@ class Strays:
             return True
         world = self.world
         return (
-            ledger.format >= formats.THIRD
-            and world.liveness is not None
+            world.liveness is not None
             and machine.key in world.liveness.stable_hosts()
             and world.now > copy.reported_at + 2 * world.cluster.timing.timeout_s
         )

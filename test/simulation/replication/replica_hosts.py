@@ -5,7 +5,7 @@ invariants compare the pools with what users have done; they take nothing from a
 """
 
 import random
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from simulation.replication.memory_pool import LOCAL_DEFAULTS, PLATFORMS, MemoryPool, split_step
@@ -63,11 +63,10 @@ class Host:
     unsent: set = field(default_factory=set)
     user_snapshots: set = field(default_factory=set)
     cuts_stream: bool = False
-    may_downgrade: bool = False
 
     @property
     def view(self):
-        return replace(self.pool.view(ROOT), may_downgrade=self.may_downgrade)
+        return self.pool.view(ROOT)
 
     @property
     def copy(self):

@@ -89,25 +89,6 @@ def test_a_snapshot_after_any_step_of_a_round_keeps_nothing_aside(platform):
             return
 
 
-@pytest.mark.parametrize("is_taken_over", [False, True])
-def test_no_snapshot_stays_in_a_live_tree_that_an_earlier_release_may_yet_prune(platform, is_taken_over):
-    for steps in count():
-        shop = Shop(platform)
-        shop.second.may_downgrade = True
-        shop.first.pool.write(DB)
-        finish(shop.take_round())
-        job = shop.send_round(shop.second)
-        done = len(list(islice(job, steps)))
-        taken = run_tool(shop.second, "hourly")
-        finish(job)
-        if is_taken_over:
-            shop.fail_over(shop.second)
-        shop.sync_and_compare()
-        assert taken <= shop.second.guids(STORE) and shop.full_copies() == []
-        if done < steps:
-            return
-
-
 def test_a_crash_after_any_step_of_the_next_round_loses_no_snapshot(platform):
     for steps in count(1):
         shop = Shop(platform)

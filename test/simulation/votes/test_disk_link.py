@@ -7,11 +7,11 @@ import pytest
 
 from simulation.world import World
 from sundog.core.disk_relay import DiskRelay
-from sundog.core.ledger._features import Feature
 from sundog.core.messages.effects import Send, SendEmptyFrame, WriteDisk
 from sundog.core.placement.balance import plan_moves
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.placement.survivor_forecast import ClusterCondition, forecast_outage
+from sundog.core.vote import quorum_devices
 
 SIZES = (3, 4, 5, 8)
 
@@ -56,7 +56,7 @@ def test_loss_of_all_links_costs_no_lease_and_no_leader(size, seed):
 
 
 def test_hosts_are_reset_without_the_sections(monkeypatch):
-    monkeypatch.setattr(Feature, "NOTE_SECTIONS", 99)
+    monkeypatch.setattr(quorum_devices, "list_correspondents", lambda *_: ())
     assert cut_all(cluster(3)).run(20).resets == 3
 
 
@@ -235,7 +235,7 @@ def count_effects(size):
 @pytest.mark.parametrize("size", (3, 8))
 def test_healthy_cluster_sends_and_writes_no_more_for_its_notes(size, monkeypatch):
     with_notes = count_effects(size)
-    monkeypatch.setattr(Feature, "NOTE_SECTIONS", 99)
+    monkeypatch.setattr(quorum_devices, "list_correspondents", lambda *_: ())
     assert with_notes == pytest.approx(count_effects(size), abs=2 * size)
 
 

@@ -9,7 +9,6 @@ from simulation.scenarios import stored_script
 from simulation.votes.test_disk_link import assert_unharmed, cluster, cut_all, list_members
 from simulation.world import World
 from sundog.config.model import Timing
-from sundog.core.ledger._features import Feature
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.member.reachability import Contact
 from sundog.core.messages.events import ContactsListed
@@ -277,12 +276,6 @@ def test_resignation_ends_only_the_promise_to_that_boot_and_ballot():
     assert voter.free_at(("n2", "boot")) > 14.0
     assert voter.end_promise(("n1", "boot"), ballot)
     assert voter.free_at(("n2", "boot")) == voter.acknowledged_at == 10.0
-
-
-def test_links_are_not_tested_before_every_node_can_answer(monkeypatch):
-    monkeypatch.setattr(Feature, "LINKED_QUORUMS", 99)
-    world = cluster(3)
-    assert_unharmed(world.unplug(list_members(world)[0]).run(GRACE_S + 30))
 
 
 @pytest.mark.parametrize("count, state", ((1, "cut-off"), (2, "up")))

@@ -4,7 +4,6 @@ import json
 import os
 
 from sundog import alert
-from sundog.alertd import legacy_receipts
 from sundog.alertd.dispatcher import AlertDispatcher
 from sundog.alertd.status_report import LatestReport
 from sundog.config.load import validate
@@ -44,14 +43,14 @@ def _build_service(state):
 
 
 class Node:
-    """One node. With `is_hung` its alertd does not run, and with `is_older` its coordinator returns only receipts."""
+    """One node. With `is_hung` its alertd does not run."""
 
     def __init__(self, site, name):
         self.site = site
         self.name = name
         self.folder = site.folder / name
         self.folder.mkdir()
-        self.is_hung = self.is_older = self.is_cut_off = False
+        self.is_hung = self.is_cut_off = False
         self.booted_at = -1000.0
         self.report = LatestReport(lambda: site.cluster.alerts, lambda: site.now)
         self.restart()
@@ -84,8 +83,7 @@ class Node:
             else [self]
         )
         return {
-            "receipts": {one.name: legacy_receipts.read_receipts(str(one.folder / "alerts")) for one in asked},
-            "reports": {one.name: one.report.for_peer(keys) for one in asked if not one.is_older},
+            "reports": {one.name: one.report.for_peer(keys) for one in asked},
         }
 
     def look(self):

@@ -10,7 +10,7 @@ from sundog.health.problem import Problem
 from sundog.incident import correlate, render
 from sundog.incident._present_causes import RootCauses
 from sundog.incident.history_files import FILE
-from sundog.language.matching import translate_line
+from sundog.language.translation import translate
 from unit.alert.test_incident import BEGAN, db, entry, lost
 
 BY_MONITOR = "sql: monitor page: refused"
@@ -73,7 +73,7 @@ def test_a_fail_count_has_the_remedy_of_its_root_cause():
 def test_every_advice_is_a_sentence_of_the_catalogue(lines):
     """The console translates each piece of advice as a whole."""
     assert todo(lines)
-    for clause in (clause for one in todo(lines) for clause in translate_line(one, "ja").split("; ")):
+    for clause in (clause for one in todo(lines) for clause in translate(one, "ja").split("; ")):
         assert not clause.isascii(), clause
 
 

@@ -64,7 +64,6 @@ def test_damaged_files_stop_nothing(tmp_path, monkeypatch, capfd, damage):
         "incidents",
         "notes",
         "problems",
-        "receipts",
         "sent-ops",
     ):
         (folder / name).write_bytes(damage)

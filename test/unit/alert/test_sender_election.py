@@ -1,18 +1,14 @@
 """Another node sends the messages that the leader fails to send, and none is sent twice when the leader returns."""
 
-import json
 import threading
 
 import pytest
 
 from sundog import alert
-from sundog.alertd import legacy_receipts
-from sundog.alertd.sender_election import TURN_S, UNREPORTED_TURN_S
+from sundog.alertd.sender_election import TURN_S
 from sundog.errors import SundogError
-from sundog.incident import render
-from sundog.incident.correlate import build_incidents
-from unit.alert.alertd_cluster import FALLS, SERVES, Site, away, fails, serves
-from unit.alert.test_incident import BEGAN, entry
+from unit.alert.alertd_cluster import Site, away, fails, serves
+from unit.alert.test_incident import entry
 
 
 @pytest.fixture
@@ -188,43 +184,6 @@ def test_the_next_node_keeps_the_rate_limit(site):
         site.until(at + 60)
         site["n2"].is_hung = True
     assert [message.level for _, message in site.sent] == ["ok", "ok", "ok", "critical"]
-
-
-@pytest.mark.parametrize(("waiting", "senders"), [([], []), (["ops"], ["n1"])])
-def test_a_leader_of_an_earlier_version_gets_time_to_send(site, waiting, senders):
-    site["n2"].is_hung = site["n2"].is_older = True
-    (incident,) = build_incidents([*FALLS, SERVES], BEGAN + 20)
-    (site["n2"].folder / "alerts/receipts").write_text(
-        json.dumps(
-            {
-                incident.id: {
-                    "news": json.dumps(render.state_signature(incident)),
-                    "at": BEGAN + 12,
-                    "alerts": ["ops"],
-                    "waiting": waiting,
-                }
-            }
-        )
-    )
-    site.happens(*FALLS, SERVES)
-    site.until(UNREPORTED_TURN_S)
-    assert not site.sent
-    site.until(200)
-    assert [node for node, _ in site.sent] == senders
-
-
-def test_receipts_for_an_earlier_version_list_only_delivered_messages(site):
-    def receipt():
-        (one,) = legacy_receipts.read_receipts(str(site["n2"].folder / "alerts")).values()
-        return one["alerts"], one["waiting"]
-
-    site.refuse = away
-    site.happens(*FALLS, SERVES)
-    site.until(20)
-    assert receipt() == ([], ["ops"])
-    site.refuse = lambda *_: None
-    site.until(100)
-    assert receipt() == (["ops"], [])
 
 
 @pytest.fixture

@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 
 from unit.cli.test_commands import Sundog, accept_and_change, coordinator, sundog  # noqa: F401
-from unit.coordinator import GIVEN_UP, Coordinator, group, status
+from unit.coordinator import Coordinator, aborted_stop, group, status
 
 TWO = {"web": group(), "db": group(owner="n2"), "old": group(state="offline", wanted="offline")}
 
@@ -41,7 +41,7 @@ def test_group_in_use_is_reported_and_the_others_stop(coordinator: Coordinator, 
     coordinator.status = status(**TWO)
     change_groups_on_request(
         coordinator,
-        web={"why": GIVEN_UP + "process 312 (sh) of ann sits in /tank"},
+        web=aborted_stop("process 312 (sh) of ann sits in /tank"),
         db={"state": "offline", "wanted": "stopped"},
     )
     code, out, _ = sundog("cluster", "stop", "--json")
@@ -74,9 +74,3 @@ def test_stop_asks_for_confirmation_at_a_terminal(
     monkeypatch.setattr("click.confirm", lambda text, err: answer == "y")
     assert sundog("cluster", "stop")[0] == (0 if done else 1)
     assert any(one.get("request") == "stop-cluster" for one in coordinator.asked) == done
-
-
-def test_leader_of_an_earlier_version_is_reported(coordinator: Coordinator, sundog: Sundog) -> None:  # noqa: F811
-    coordinator.on_request = lambda request: {"ok": False, "error": "there is no group ", "remedy": ""}
-    code, _, err = sundog("cluster", "stop", "--yes")
-    assert code == 1 and "earlier version" in err and "sundog group offline GROUP" in err

@@ -14,7 +14,7 @@ import pytest
 
 from sundog.cli.main import SUBCOMMANDS, run
 from sundog.control import client
-from unit.coordinator import GIVEN_UP, Coordinator, group, status
+from unit.coordinator import Coordinator, aborted_stop, group, status
 
 Sundog = Callable[..., tuple[int, str, str]]
 
@@ -72,7 +72,6 @@ def test_status_shows_unhealthy_and_unchecked_resources_and_progress(coordinator
         "web online 2 min n1 2/3 (db unhealthy: pg_isready: no answer, log has no health check) chosen: first in"
     )
     assert web.endswith(":00)") and "2001-02-0" in web
-    assert "web: data: pool tank is more than 95 % full" in lines
     assert "shop is stopping on n1 for 12 s: zone web1 shuts down" in lines
     assert "mail is restarting on n1: db stops" in lines
     assert "ftp is starting on n1 for 3 s" in lines
@@ -90,7 +89,6 @@ def test_status_shows_failures_and_dropped_frames(coordinator: Coordinator, sund
     coordinator.status["counters"]["dropped"]["key"] = 7
     _, out, _ = sundog("status")
     assert "1/2 (ip failed)" in out
-    assert "web failed on n1 2 times: ip: address in use; to clear the failure, run 'sundog group clear web'" in out
     assert "7 frames dropped with a wrong key" in out
 
 
@@ -259,21 +257,21 @@ def test_timeout_has_its_own_exit_status(coordinator: Coordinator, sundog: Sundo
 
 
 ANN = "process 312 (sh) of ann sits in /tank"
-HELD = GIVEN_UP + ANN
+HELD = aborted_stop(ANN)
 
 
-@pytest.mark.parametrize("before", ["chosen: first in order", HELD], ids=["the first time", "once more"])
+@pytest.mark.parametrize("before", [{}, HELD], ids=["the first time", "once more"])
 @pytest.mark.parametrize("seen", [True, False], ids=["seen", "unseen"])
 def test_blocked_move_names_the_blocking_process_and_the_remedy(
-    coordinator: Coordinator, sundog: Sundog, monkeypatch: pytest.MonkeyPatch, before: str, seen: bool
+    coordinator: Coordinator, sundog: Sundog, monkeypatch: pytest.MonkeyPatch, before: dict[str, Any], seen: bool
 ) -> None:
     monkeypatch.setattr("sundog.procedures.group_wait.QUIET_S", 0.02)
     monkeypatch.setattr("sundog.procedures.group_wait.PROPAGATION_S", 0.1)
-    coordinator.status = status(web=group(why=before, since="12:00"))
+    coordinator.status = status(web=group(**before, since="12:00"))
     accept_and_change(
         coordinator,
-        *[{"state": "stopping", "why": "an operator moves it to n2"}] * seen,
-        {"state": "online", "why": HELD, "since": "12:01" if seen else "12:00"},
+        *[{"state": "stopping", "why": "an operator moves it to n2", "cause": {"code": "move-requested"}}] * seen,
+        {"state": "online", **HELD, "since": "12:01" if seen else "12:00"},
     )
     code, out, _ = sundog("group", "move", "web", "--node", "n2", "--json")
     answer = json.loads(out)
@@ -281,17 +279,9 @@ def test_blocked_move_names_the_blocking_process_and_the_remedy(
     assert answer["remedy"].endswith("sundog group move web --node n2 --force")
 
 
-def test_forced_stop_is_a_separate_request_except_for_an_earlier_leader(
-    coordinator: Coordinator, sundog: Sundog
-) -> None:
+def test_forced_stop_is_a_separate_request(coordinator: Coordinator, sundog: Sundog) -> None:
     assert sundog("group", "offline", "web", "--anyway", "--no-wait")[0] == 0
     assert coordinator.asked[-1]["request"] == "offline-anyway"
-    coordinator.on_request = lambda request: (
-        {"ok": False, "error": "move-anyway is no request", "remedy": ""}
-        if request["request"] == "move-anyway"
-        else None
-    )
-    assert sundog("group", "move", "web", "--anyway", "--no-wait")[:2] == (0, "move accepted\n")
 
 
 def test_another_pool_of_the_same_name_is_accepted_by_a_request(coordinator: Coordinator, sundog: Sundog) -> None:

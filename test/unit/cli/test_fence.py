@@ -55,7 +55,6 @@ def test_devices_are_listed_with_their_errors(coordinator: Coordinator, sundog: 
         "n3 1 ipmi 10.9.0.3 unknown 2026-01-01T00:00:00Z ipmi 10.9.0.3 does not answer",
     ]
     assert json.loads(sundog("fence", "list", "--json")[1]) == LEVELS
-    assert "fence device ipmi 10.9.0.3 of n3 does not work: ipmi 10.9.0.3 does not answer" in sundog("status")[1]
 
 
 def test_unresponsive_device_gives_exit_status_1(coordinator: Coordinator, sundog: Sundog) -> None:

@@ -87,11 +87,6 @@ def test_health_is_unknown_within_the_timeout_if_the_coordinator_hangs(sundog, t
     assert code == 3 and out.startswith("SUNDOG UNKNOWN - ")
 
 
-def test_health_is_unknown_with_an_earlier_coordinator(coordinator, sundog):  # noqa: F811
-    code, out, _ = sundog("health")
-    assert code == 3 and "earlier version" in out
-
-
 @pytest.mark.parametrize("words", [["--bogus"], ["web"], ["--timeout", "soon"]])
 def test_wrong_usage_is_unknown_and_not_critical(sundog, words):  # noqa: F811
     code, out, _ = sundog("health", *words)

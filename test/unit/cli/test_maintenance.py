@@ -16,7 +16,7 @@ from sundog.core.messages.requests import EndMaintenance
 from sundog.daemon import maintenance_expiry
 from sundog.errors import NotPermitted
 from unit.cli.test_commands import Sundog, coordinator, sundog  # noqa: F401  (fixtures)
-from unit.coordinator import Coordinator, group, status
+from unit.coordinator import Coordinator, aborted_stop, group, status
 
 
 def sent_requests(coordinator: Coordinator) -> Any:  # noqa: F811
@@ -100,8 +100,10 @@ def test_drain_does_not_wait_for_a_group_that_is_not_allowed_to_move(
     said: str,
 ) -> None:
     monkeypatch.setattr("sundog.cli.parts.maintenance.QUIET_S", 0.0)
-    coordinator.status = status(web=group(), db=group(why="its stop was given up: a shell"))
-    coordinator.status["maintenance"] = [{"what": what, "done": "suspended"}]
+    coordinator.status = status(web=group(), db=group(**aborted_stop("a shell")))
+    coordinator.status["maintenance"] = [
+        {"what": what, "done": "suspended", "scope": {"node": "", "group": what.split()[1], "name": ""}}
+    ]
     coordinator.explained["candidates"] += [{"node": "n2", "verdict": "fits"}]
     code, _, err = sundog("node", "drain", "n1", "--reason", "patching", "--timeout", "30s")
     assert code == 1 and f"web ({said}" in err

@@ -245,9 +245,9 @@ def test_status_and_explain_show_the_lag(coordinator, sundog):  # noqa: F811
 
 def test_status_on_a_small_terminal_lists_only_standbys_that_are_not_in_step():
     shown = status(**{f"web{n}": group(replica={**replica(in_step=n != 7), "group": f"web{n}"}) for n in range(40)})
-    rows = [line for line in render_overview(shown, {}, TerminalSize(100, 24)).splitlines() if "tank/web" in line]
+    rows = [line for line in render_overview(shown, TerminalSize(100, 24)).splitlines() if "tank/web" in line]
     assert [row.split()[0] for row in rows] == ["web7"]
-    assert render_overview(shown, {}, TerminalSize(100, 24), every=True).count("tank/web") == 40
+    assert render_overview(shown, TerminalSize(100, 24), every=True).count("tank/web") == 40
 
 
 @pytest.mark.parametrize("words", ["rebuild db --node n2", "discard db kept-1", "restore db kept-1"])

@@ -34,6 +34,7 @@ def monitor(coordinator):  # noqa: F811
         "monitor": "page",
         "node": "n1",
         "frozen": False,
+        "unverified": True,
         "warning": as_unverified(ProbeResult(BAD, "refused")).warning,
     }
     coordinator.status = status(web=group(monitors={"page": {"state": "off", "said": ""}}), db=group(owner="n2"))
@@ -64,8 +65,6 @@ def test_command_that_stops_the_group_warns_and_continues(monitor, sundog, words
 
 def test_unverified_flag_is_used_regardless_of_the_warning_text(monitor, sundog):  # noqa: F811
     monitor["warning"] = "reworded"
-    assert ADVICE not in sundog("group", "move", "web", "--no-wait")[2]
-    monitor["unverified"] = True
     assert ADVICE in sundog("group", "move", "web", "--no-wait")[2]
 
 
@@ -79,7 +78,7 @@ def test_moving_another_group_warns_only_if_this_one_moves_too(monitor, coordina
 def test_status_on_the_owner_warns_until_the_monitor_is_frozen(monitor, coordinator, sundog):  # noqa: F811
     coordinator.status["node"] = "n1"
     coordinator.status["groups"]["web"]["monitors"] = {
-        "page": {"state": "unknown", "said": "refused", "warning": monitor["warning"]},
+        "page": {"state": "unknown", "said": "refused", "warning": monitor["warning"], "unverified": True},
         "disk": {"state": "good", "said": "", "warning": "96 % full"},
     }
     out = sundog("status")[1]
@@ -87,6 +86,7 @@ def test_status_on_the_owner_warns_until_the_monitor_is_frozen(monitor, coordina
     coordinator.status["maintenance"] = [
         {
             "what": maintenance.describe_subject(maintenance.record_key("web.page")),
+            "scope": {"node": "", "group": "web", "name": "page"},
             "done": "suspended",
             "until": None,
             "since": 0,
@@ -99,7 +99,7 @@ def test_status_on_the_owner_warns_until_the_monitor_is_frozen(monitor, coordina
 
 def test_status_does_not_query_other_nodes_for_monitors(monitor, coordinator, sundog):  # noqa: F811
     assert sundog("status")[0] == 0
-    assert [one["op"] for one in coordinator.asked] == ["status", "standbys"]
+    assert [one["op"] for one in coordinator.asked] == ["status"]
 
 
 def test_preflight_warns_for_the_groups_that_it_checks(monitor, coordinator, sundog):  # noqa: F811

@@ -29,8 +29,7 @@ def read(shape, value):
 def list_scalars(shape):
     """Return valid values of a shape that reads a scalar, the oldest first."""
     if isinstance(shape, shapes.Integer):
-        edges = [high + step for high, _ in shape.since_above for step in (0, 1)]
-        own = [str(number) for number in (*getattr(shape, "known", ()), shape.low, shape.high, *edges)]
+        own = [str(number) for number in (*getattr(shape, "known", ()), shape.low, shape.high)]
     elif isinstance(shape, shapes.Scalar):
         kind = shape.kind
         bounds = [f"{getattr(kind, name):.3f}s" for name in ("least_s", "most_s") if hasattr(kind, name)]

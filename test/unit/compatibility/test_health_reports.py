@@ -1,4 +1,4 @@
-"""This version and each release since 0.2.0 read each other's health reports."""
+"""This version and the last release read each other's health reports."""
 
 import json
 import subprocess
@@ -10,6 +10,7 @@ from sundog.health.evidence import NodeReport
 from sundog.health.evidence_codec import read_report
 from sundog.health.problem import Problem
 from sundog.health.problem_codes import PROBLEM_TYPES
+from unit.compatibility.releases import COMMITS
 
 pytestmark = pytest.mark.slow
 
@@ -25,9 +26,8 @@ print(json.dumps(report._asdict()))
 """
 
 
-@pytest.mark.parametrize("release, code_of_data_errors", [(3, "report-missing"), (4, "pool-data-errors")])
-def test_a_released_peer_keeps_the_message_of_every_problem(release, code_of_data_errors, library_of):
-    library = library_of(release)
+def test_a_released_peer_keeps_the_message_of_every_problem(library_of):
+    library = library_of(max(COMMITS))
     problems = tuple(Problem(code, "tank", "n1", code, "") for code in PROBLEM_TYPES)
     report = NodeReport(problems, system_uuid="4214a3c8", refused_accounts=("5c2e8f1a7b30",), hypervisor="kvm")
     reply = subprocess.check_output(
@@ -35,4 +35,4 @@ def test_a_released_peer_keeps_the_message_of_every_problem(release, code_of_dat
     )
     codes = {problem.message: problem.code for problem in read_report(json.loads(reply)).problems}
     assert codes.keys() == PROBLEM_TYPES.keys()
-    assert codes["pool-data-errors"] == code_of_data_errors
+    assert codes["pool-data-errors"] == "pool-data-errors"

@@ -20,6 +20,7 @@ Not covered:
 * The options of `sunlab`. test_python_names.py has the Python interface.
 """
 
+import re
 from collections.abc import Iterable
 from pathlib import Path
 
@@ -31,6 +32,8 @@ TOP = Path(__file__).parents[3]
 RECORDED = TOP / "test/data/interface"
 DECLARED = ("commands", "schema", "operations", "routes", "metrics", "services")
 ANSWERED = ("json", "columns")
+#: Only nodes and pages of releases before the recorded one have used these.
+RETIRED = re.compile(r"(release|expect-failover)( .*)?|check-strays version .*|\w+ /language/\w+(\.codes)?\.json")
 
 
 def missing(recorded: Iterable[str], today: set[str]) -> list[str]:
@@ -43,7 +46,8 @@ def missing(recorded: Iterable[str], today: set[str]) -> list[str]:
 
 
 def lost(name: str, today: dict[str, set[str]]) -> list[str]:
-    return missing((RECORDED / f"{name}.txt").read_text().splitlines(), today[name])
+    recorded = (RECORDED / f"{name}.txt").read_text().splitlines()
+    return missing((line for line in recorded if not RETIRED.fullmatch(line)), today[name])
 
 
 @pytest.fixture(scope="module")

@@ -10,14 +10,13 @@ import yaml
 
 from sundog.config import load, schema
 from sundog.config.model import Cluster
-from sundog.config.schema_shapes import Integer, Key
+from sundog.config.schema_shapes import Integer, Key, ProblemCollector
 from sundog.config.sections import placement
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.config.version_compatibility import check_readable_by_all_nodes
 from sundog.errors import ConfigProblem
-from sundog.kinds import ALERTS, MONITORS
-from sundog.resource import RESOURCES, parameters
+from sundog.resource import parameters
 from unit.compatibility import declared, schema_samples
 from unit.compatibility.released_parser import to_node
 from unit.compatibility.releases import COMMITS, run_with_library
@@ -45,16 +44,14 @@ groups:
 """
 #: Ways to write YAML, each with the format that the text needs.
 SPELLINGS = {
-    "plain": (TEXT, 1),
-    "empty list": (TEXT + "    manual_nodes: []", 4),
-    "block list": (TEXT.replace("network: ", "network:\n    - "), 4),
-    "quoted key": (TEXT.replace("tank", 'tank, watch: {"on_timeout": confirm}'), 4),
-    "explicit key": (TEXT + "? unfenced_vms\n: notice", 4),
-    "default value": (TEXT.replace("tank", "tank, watch: {standby: on}"), 3),
-    "empty section": (TEXT + "alerts: {}", 2),
-    "key in a command": (TEXT.replace("/bin/true", '"/bin/echo network: [up] on_timeout: confirm"'), 1),
-    "key in a comment": (TEXT + "# site_failover: manual", 1),
-    "key as a name": (TEXT.replace("app:", "drill:"), 1),
+    "plain": (TEXT, 8),
+    "key": (TEXT + "no_tie_breaker: accept", 9),
+    "quoted key": (TEXT + '"no_tie_breaker": accept', 9),
+    "explicit key": (TEXT + "? unfenced_vms\n: wait", 9),
+    "earlier value": (TEXT + "unfenced_vms: notice", 8),
+    "key in a command": (TEXT.replace("/bin/true", '"/bin/echo no_tie_breaker: accept"'), 8),
+    "key in a comment": (TEXT + "# no_tie_breaker: accept", 8),
+    "key as a name": (TEXT.replace("app:", "access:"), 8),
 }
 
 
@@ -112,55 +109,33 @@ def all_valid_files():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("release", COMMITS)
-def test_the_guard_agrees_with_each_release_on_every_key_and_value(release, library_of):
-    assert find_disagreements(all_documents(), release, library_of(release)) == [], REMEDY
+def test_the_guard_agrees_with_the_last_release_on_every_key_and_value(library_of):
+    assert find_disagreements(all_documents(), LATEST, library_of(LATEST)) == [], REMEDY
 
 
 @pytest.mark.full
 @pytest.mark.timeout(900)
-@pytest.mark.parametrize("release", COMMITS)
-def test_the_guard_agrees_with_each_release_on_whole_files(release, library_of):
+def test_the_guard_agrees_with_the_last_release_on_whole_files(library_of):
     assert len(all_valid_files()) > 500
     cases = all_valid_files() + list_file_cases({name: parse(text) for name, (text, _) in SPELLINGS.items()})
-    assert find_disagreements(cases, release, library_of(release)) == [], REMEDY
+    assert find_disagreements(cases, LATEST, library_of(LATEST)) == [], REMEDY
 
 
 @pytest.mark.parametrize("text, needed", SPELLINGS.values(), ids=SPELLINGS)
 def test_the_spelling_of_a_setting_does_not_matter(text, needed):
-    assert [release for release in COMMITS if find_refusal(parse(text), release)] == list(range(1, needed))
+    assert bool(find_refusal(parse(text), formats.OLDEST)) == (needed > formats.OLDEST)
 
 
 def test_only_the_settings_of_the_active_configuration_are_exempt():
-    active = parse(TEXT + "unfenced_vms: warn\n")
-    assert not find_refusal(parse(TEXT + "unfenced_vms: accept"), formats.FIRST, active)
-    assert find_refusal(parse(active.source + "alerts: {}"), formats.FIRST, active).startswith("alerts: ")
+    active = parse(TEXT + "unfenced_vms: wait\n")
+    assert not find_refusal(parse(active.source + "alerts: {}"), formats.OLDEST, active)
+    assert find_refusal(parse(active.source + "no_tie_breaker: accept"), formats.OLDEST, active).startswith("no_tie")
 
 
 def test_a_refusal_does_not_show_the_arguments_of_a_command():
-    cluster = parse(TEXT.replace("/bin/true", "scripts/start --password hunter2") + "scripts: [scripts/start]")
-    refusal = find_refusal(cluster, formats.SECOND)
-    assert refusal.startswith("groups.web.resources.app.start: scripts/start") and "hunter2" not in refusal
-
-
-@pytest.mark.parametrize(
-    "family, type_name, hook, value, needed",
-    [
-        (RESOURCES, "zpool", "list_format_3_keys", lambda params: ["pool"], 3),
-        (RESOURCES, "zpool", "list_format_4_keys", lambda params: ["pool"], 4),
-        (MONITORS, "tcp", "FORMAT_3_KEYS", ("host: 10.0.0.1",), 3),
-        (MONITORS, "tcp", "FORMAT_3_KEYS", ("host: 10.0.0.2",), 2),
-        (MONITORS, "tcp", "FORMAT_4_KEYS", ("port",), 4),
-        (ALERTS, "command", "FORMAT_3_KEYS", ("run",), 3),
-    ],
-)
-def test_a_type_may_still_use_the_released_hooks(family, type_name, hook, value, needed, monkeypatch):
-    monkeypatch.setattr(family.module(type_name), hook, value, raising=False)
-    monkeypatch.delattr(family.module(type_name), "KEYS_SINCE", raising=False)
-    cluster = parse(
-        TEXT + "    monitors: {port: {type: tcp, host: 10.0.0.1, port: 80}}\nalerts: {ops: {type: command, run: /a}}"
-    )
-    assert find_refusal(cluster, needed - 1) and not find_refusal(cluster, needed)
+    report = ProblemCollector("cluster.yaml", dict)
+    report.require_format(formats.NEWEST, "groups.web.resources.app.start", "scripts/start --password hunter2")
+    assert list(report.setting_formats) == ["groups.web.resources.app.start: scripts/start"]
 
 
 def find_undocumented_keys(top):

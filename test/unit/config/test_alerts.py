@@ -2,7 +2,6 @@
 
 import json
 from pathlib import Path
-from types import SimpleNamespace
 
 import pytest
 
@@ -12,9 +11,6 @@ from sundog.cli.main import run
 from sundog.config.diff import diff
 from sundog.config.load import validate
 from sundog.config.sections.alerts import AlertCondition
-from sundog.core.ledger import formats
-from sundog.daemon.config.version_compatibility import check_readable_by_all_nodes
-from sundog.errors import ConfigProblem
 from sundog.incident.render import KINDS
 from sundog.resource import parameters
 from unit.alert.mail_server import MailServer
@@ -83,29 +79,6 @@ def test_invalid_alert_is_reported(given: str, said: str) -> None:
 def test_an_error_in_a_url_does_not_quote_its_secret(keys: str) -> None:
     found = read(f"alerts: {{ops: {{type: webhook, {keys}}}}}\n")
     assert found.problems and "hunter2" not in " ".join(map(str, found.problems))
-
-
-@pytest.mark.parametrize(
-    ("keys", "new"),
-    [
-        ("type: webhook, url: 'http://example.com/'", "format: slack"),
-        ("type: webhook, url: 'http://example.com/'", "proxy: 'http://proxy:3128'"),
-        ("type: mail, to: [a@b.c]", "helo: n1.example.com"),
-        ("type: mail, to: [a@b.c]", "sendmail: /usr/lib/sendmail"),
-        ("type: syslog", "ping: 1m"),
-        ("type: syslog", "when: [down, degraded]"),
-        ("type: syslog", "when: [unknown]"),
-        ("type: snmp, server: nms, kind: trap, user: ann, password_file: /etc/x", "engine: cluster"),
-    ],
-)
-def test_a_new_key_waits_until_every_node_can_read_it(keys: str, new: str) -> None:
-    earlier = SimpleNamespace(format=formats.SECOND)
-    current = SimpleNamespace(format=formats.THIRD)
-    check_readable_by_all_nodes(read(f"alerts: {{ops: {{{keys}}}}}\n").cluster, earlier)
-    changed = read(f"alerts: {{ops: {{{keys}, {new}}}}}\n").cluster
-    check_readable_by_all_nodes(changed, current)
-    with pytest.raises(ConfigProblem, match=f"alerts.ops.{new.partition(':')[0]}.*: not every node"):
-        check_readable_by_all_nodes(changed, earlier)
 
 
 def test_alert_can_be_tested_before_it_is_applied(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:

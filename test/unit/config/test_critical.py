@@ -46,7 +46,6 @@ def test_resources_are_critical_by_default():
 def test_key_on_a_zone_covers_its_contents():
     reading = read(wiki="false")
     assert (not_critical(reading), new_problems(reading)) == (["wiki", "httpd"], [])
-    assert reading.cluster.setting_formats["groups.web.resources.wiki.critical"] == 6
 
 
 def test_application_that_inherits_from_another_gets_a_warning():

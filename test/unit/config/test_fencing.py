@@ -1,7 +1,6 @@
 """The section `fence`: its model, its error messages and positions, and the description of its protection."""
 
 import os
-from dataclasses import replace
 
 import pytest
 
@@ -11,10 +10,6 @@ from sundog.config.model import FenceLevel
 from sundog.config.sections.fence_agents import Agent
 from sundog.config.sections.fencing import describe_protection, level_label
 from sundog.config.sections.scsi_fencing import Scsi, all_fence_disks, disks_to_register, unfenced_disks
-from sundog.core.ledger import formats
-from sundog.core.ledger.ledger import Ledger
-from sundog.daemon.config.version_compatibility import check_readable_by_all_nodes
-from sundog.errors import ConfigProblem
 from sundog.fence.ipmi import Params as Ipmi
 from sundog.fence.manual import Params as Manual
 from sundog.fence.redfish import Params as Redfish
@@ -80,14 +75,10 @@ def test_only_the_controller_of_a_single_host_can_be_verified(device: str, contr
 
 
 @pytest.mark.parametrize("value", ["true", "false"])
-def test_early_failover_is_a_change_that_waits_until_all_nodes_can_read_it(value: str) -> None:
+def test_early_failover_is_a_change(value: str) -> None:
     before = read(TEXT).cluster
     after = read(TEXT.replace("after: stay-off", f"after: stay-off, early_failover: {value}")).cluster
     assert before.fence != after.fence
-    check_readable_by_all_nodes(before, replace(Ledger(), format=formats.SECOND))
-    check_readable_by_all_nodes(after, replace(Ledger(), format=formats.THIRD))
-    with pytest.raises(ConfigProblem, match="fence.n2.early_failover: not every node"):
-        check_readable_by_all_nodes(after, replace(Ledger(), format=formats.SECOND))
 
 
 def test_levels_keep_their_order_and_values() -> None:

@@ -19,7 +19,7 @@ def padded(text, size):
 def test_the_limits_hold_500_full_groups_four_times_over():
     source, files = full_groups(500)
     assert len(parse(source, name="x", types=parameters(), files=files).groups) == 500
-    assert size_limits.EARLIER_FILE_BYTES < len(source) < size_limits.MAX_FILE_BYTES / 4
+    assert len(source) < size_limits.MAX_FILE_BYTES / 4
     assert (
         sum(size_limits.transfer_size(*one) for one in size_limits.all_texts(source, files).items())
         < size_limits.MAX_TOTAL_BYTES / 4
@@ -54,18 +54,6 @@ def test_total_size_limit_does_not_apply_to_the_active_configuration(tmp_path, m
     size_limits.require_total_fits(texts, {**texts, "more": "text"})
     with pytest.raises(size_limits.TooLarge):
         size_limits.require_total_fits(texts, files)
-
-
-def test_file_cannot_grow_past_the_limit_of_earlier_versions():
-    full, over = (padded("", size_limits.EARLIER_FILE_BYTES + more) for more in (0, 1))
-    assert size_limits.refusal_for_old_versions({"a": full}) is None
-    assert size_limits.refusal_for_old_versions({"a": over}, {"a": over + "#"}) is None
-    assert "b would be larger than 256 KiB" in str(
-        size_limits.refusal_for_old_versions({"a": over, "b": over}, {"a": over})
-    )
-    size_limits.require_coordinator_accepts(over, {}, lambda: {"format": 3})
-    with pytest.raises(size_limits.TooLarge):
-        size_limits.require_coordinator_accepts(over, {}, dict)
 
 
 def test_parse_count_of_node_removal_is_independent_of_group_count(monkeypatch):

@@ -5,11 +5,7 @@ import pytest
 from sundog import resource
 from sundog.config.diff import diff, resources_to_stop
 from sundog.config.load import parse
-from sundog.core.ledger import formats
-from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry, Ledger
-from sundog.daemon.config.version_compatibility import check_notation_is_kept
 from sundog.daemon.config_changes.impact import changed_resources
-from sundog.errors import ConfigProblem
 
 TEXT = """\
 cluster: shop
@@ -48,16 +44,3 @@ def test_only_another_meaning_restarts_a_resource(common, written, same, other):
         new = read(common, keys)
         assert resources_to_stop(old, new, "web") == changed_resources(old, new, new.groups["web"]) == restarted
         assert bool(diff(old, new).changed) is bool(restarted)
-
-
-def test_notation_of_a_running_resource_cannot_change_while_versions_are_mixed():
-    def check(keys, state, version):
-        ledger = Ledger(groups={"web": GroupEntry(state=state, owner="n1")}, format=version)
-        check_notation_is_kept(read(EXEC, keys), ledger, read(EXEC, "timeout: 1m"))
-
-    with pytest.raises(ConfigProblem, match=r"groups\.web\.resources\.one"):
-        check("timeout: 60s", ONLINE, formats.FOURTH)
-    check("timeout: 1m", ONLINE, formats.FOURTH)
-    check("timeout: 2m", ONLINE, formats.FOURTH)
-    check("timeout: 60s", OFFLINE, formats.FOURTH)
-    check("timeout: 60s", ONLINE, formats.FIFTH)

@@ -7,12 +7,8 @@ import pytest
 from sundog.config.diff import diff
 from sundog.config.membership_edits import with_node_retired, without_node
 from sundog.config.model import ReplicaRoute
-from sundog.core.ledger import formats
-from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.replicas import ReplicaOrder
-from sundog.daemon.config.version_compatibility import check_readable_by_all_nodes
 from sundog.daemon.replication.translation import build_duty
-from sundog.errors import ConfigProblem
 from unit.config.test_replicas import SHOP, WITNESS, read
 
 FAR = "{every: 30s, limit: 2M, max_loss: 5m}"
@@ -91,11 +87,9 @@ def test_a_switchover_hurries_only_its_target(target, intervals):
     assert [duty.pace_of(node).every_s for node in order.peers] == intervals
 
 
-def test_the_key_needs_format_4_and_no_restart():
+def test_the_key_needs_no_restart():
     old, new = (load(config(keys, has_sites=False)) for keys in ("every: 1s", f"standbys: {{n3: {FAR}}}"))
     assert (diff(old, new).changed, diff(old, new).live) == ((), ("replication",))
-    with pytest.raises(ConfigProblem, match="standbys"):
-        check_readable_by_all_nodes(new, Ledger(format=formats.THIRD))
 
 
 @pytest.mark.parametrize("name", ["n3", "west"])

@@ -6,10 +6,6 @@ from sundog.config.diff import diff
 from sundog.config.load import validate
 from sundog.config.model import MAX_REPLICA_NODES, MAX_REPLICATED_GROUPS, ReplicaSpec
 from sundog.config.risks import NO_HOST_FACTS, find_unaccepted_risks
-from sundog.core.ledger import formats
-from sundog.core.ledger.ledger import Ledger
-from sundog.daemon.config.version_compatibility import check_readable_by_all_nodes
-from sundog.errors import ConfigProblem
 from sundog.resource import parameters
 
 WITNESS = "quorum: {holders: {w1: {type: witness, address: 10.0.0.9}}}\n"
@@ -143,13 +139,6 @@ def test_a_resource_on_the_replica_must_need_it(keys):
 
     assert ["is on shop.r0 and does not need it" in text for text in problems(keys)] == [True]
     assert not problems(f"{keys}, needs: [r0]")
-
-
-def test_the_type_is_refused_while_a_node_may_run_an_earlier_version():
-    cluster = read(config(SHOP)).cluster
-    check_readable_by_all_nodes(cluster, Ledger(format=formats.THIRD))
-    with pytest.raises(ConfigProblem, match="zfs-replica"):
-        check_readable_by_all_nodes(cluster, Ledger(format=formats.SECOND))
 
 
 def test_an_nfs_share_on_a_replica_gets_a_warning_about_stale_handles():

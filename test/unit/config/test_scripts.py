@@ -2,7 +2,6 @@
 
 import json
 import os
-from dataclasses import replace
 
 import pytest
 from hypothesis import example, given, settings, strategies
@@ -13,11 +12,7 @@ from sundog.config.install import install
 from sundog.config.load import load, parse, validate
 from sundog.config.script_files import decode_script, file_bytes
 from sundog.console.builder.archive import pack_draft, unpack_upload
-from sundog.core.ledger import formats
-from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.config.bundle_store_and_transfer import Bundle, unpack_bundle
-from sundog.daemon.config.version_compatibility import check_readable_by_all_nodes
-from sundog.errors import ConfigProblem
 from sundog.resource import parameters
 
 BASE = """\
@@ -106,20 +101,3 @@ def test_script_with_dos_line_ends_gets_a_warning():
 def test_servers_are_ordered_by_priority():
     servers = "[{name: b, node: n2, priority: 1}, {name: a, node: n1, priority: 0}]"
     assert [one.name for one in parsed(f"{SOURCE}clusterpro: {{servers: {servers}}}").clusterpro.servers] == ["a", "b"]
-
-
-@pytest.mark.parametrize(
-    "source",
-    [
-        SOURCE,
-        BASE % "/bin/true, background: true",
-        BASE % "/bin/true, environment: clusterpro",
-        BASE % "/bin/true" + "clusterpro: {cluster: old}",
-        BASE % "/bin/true" + "recovery: {script_before: [final]}",
-        BASE % "/bin/true" + "monitors: {m: {type: command, run: /bin/true, good_statuses: [1]}}",
-    ],
-)
-def test_new_keys_wait_for_all_nodes(source):
-    check_readable_by_all_nodes(parsed(source), replace(Ledger(), format=formats.THIRD))
-    with pytest.raises(ConfigProblem, match="not every node"):
-        check_readable_by_all_nodes(parsed(source), replace(Ledger(), format=formats.SECOND))

@@ -4,9 +4,6 @@ import pytest
 
 from sundog.config import shared_pools
 from sundog.config.load import validate
-from sundog.core.ledger import formats
-from sundog.core.ledger.ledger import Ledger
-from sundog.daemon.config.version_compatibility import check_readable_by_all_nodes
 from sundog.errors import ConfigProblem
 from sundog.resource import parameters, zfs_replica
 
@@ -24,12 +21,10 @@ def read(text):
     return validate(text, name="c.yaml", types=parameters(), fetch=lambda name: "")
 
 
-def test_the_groups_are_linked_without_a_rule_from_format_4_on():
+def test_the_groups_are_linked_without_a_rule():
     cluster, problems = read(TEXT)
     assert "db.data" not in str(problems)
     assert (cluster.groups["db"].pool_group, cluster.groups["storage"].pool_users) == ("storage", ("db",))
-    with pytest.raises(ConfigProblem):
-        check_readable_by_all_nodes(cluster, Ledger(format=formats.THIRD))
 
 
 def test_both_resources_in_one_group_are_refused_with_what_to_write():

@@ -1,7 +1,5 @@
 """Sites and routed links in the configuration."""
 
-from types import SimpleNamespace
-
 import pytest
 
 from sundog.config.load import require_valid, validate
@@ -9,8 +7,6 @@ from sundog.config.new_node import NewNode, resolve_prefixes, with_new_node
 from sundog.config.sections.heartbeat_links import lan_endpoints, links_between
 from sundog.config.sections.scsi_fencing import all_fence_disks, shares_fence_disks
 from sundog.config.site_loss import forecast_site_losses
-from sundog.daemon.config.version_compatibility import check_readable_by_all_nodes
-from sundog.errors import ConfigProblem
 from sundog.fence.parts.device import FenceFailed
 from sundog.fence.parts.required_files import check_fence_files
 from sundog.fence.scsi import ScsiDevice
@@ -66,14 +62,6 @@ def test_a_routed_link_connects_the_sites_and_a_private_link_only_one():
 def test_a_mistake_is_one_error(old, new, error):
     (found,) = problems(SITES.replace(old, new))
     assert error in found
-
-
-@pytest.mark.parametrize(
-    "text", [SITES, TWO + "networks: {users: [10.5.0.0/24, 10.6.0.0/24]}", TWO + "site_failover: manual"]
-)
-def test_sites_and_lists_wait_for_the_upgrade_of_all_nodes(text):
-    with pytest.raises(ConfigProblem):
-        check_readable_by_all_nodes(cluster(text), SimpleNamespace(format=3))
 
 
 WITNESS = "type: witness, address: 10.0.0.9, site: east"

@@ -9,11 +9,7 @@ from sundog.config._next_boot import annotate_files
 from sundog.config._zone_file_meaning import has_same_meaning
 from sundog.config.diff import diff, resources_to_stop
 from sundog.config.load import parse
-from sundog.core.ledger import formats
-from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry, Ledger
-from sundog.daemon.config.version_compatibility import check_notation_is_kept
 from sundog.daemon.config_changes.impact import changed_resources
-from sundog.errors import ConfigProblem
 
 TEXT = """\
 cluster: shop
@@ -114,17 +110,3 @@ def test_comment_in_an_exported_file_defers_no_later_change():
 @pytest.mark.parametrize("old, new", [("/tank/web1", "/tank/web2"), ("bhyve", "kvm"), ("-b", "-t sparse")])
 def test_change_on_which_the_group_depends_cannot_wait(old, new):
     assert restarts(read(FILE), submit(read(FILE), FILE.replace(old, new), next_boot=True))
-
-
-def test_running_zone_is_spared_only_if_every_node_would_spare_it():
-    def check(new, state, version):
-        check_notation_is_kept(new, Ledger(groups={"web": GroupEntry(state=state, owner="n1")}, format=version), old)
-
-    old = read(FILE)
-    for new in (read("# a comment\n" + FILE), read(FILE, "other.cfg"), submit(old, LARGER, next_boot=True)):
-        with pytest.raises(ConfigProblem, match=r"groups\.web\.resources\.zone"):
-            check(new, ONLINE, formats.FIFTH)
-        check(new, OFFLINE, formats.FIFTH)
-        check(new, ONLINE, formats.NEWEST)
-    check(read(FILE), ONLINE, formats.FIFTH)
-    check(read(LARGER), ONLINE, formats.FIFTH)

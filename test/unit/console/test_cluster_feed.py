@@ -1,9 +1,13 @@
 """The API reports the coordinator's health while the coordinator responds, and unknown otherwise."""
 
+import pytest
+
 from sundog.console import cluster_feed
+from sundog.console.coordinator_connections import EndpointUnreachable
 from unit.console.console_server import serve, until
 from unit.console.scrapes import problem
 from unit.control.fake_daemon import coordinator
+from unit.coordinator import status
 
 
 def test_the_health_follows_even_without_a_watch_event_and_is_unknown_without_a_coordinator(tmp_path, monkeypatch):
@@ -15,10 +19,7 @@ def test_the_health_follows_even_without_a_watch_event_and_is_unknown_without_a_
         def cluster():
             return browser.get("/api/v1/clusters").json["clusters"][0]
 
-        # like a coordinator of an earlier version
-        assert (cluster()["reachable"], cluster()["health"]) == (True, "unknown")
-        shop.becomes(health="ok", problems=[])
-        until(lambda: cluster()["health"] == "ok")
+        assert (cluster()["reachable"], cluster()["health"]) == (True, "ok")
         with browser.events() as events:
             assert next(events)[1]["health"] == "ok"
             shop.now = {**shop.now, "health": "degraded", "problems": [problem("vote-lost", "w1").as_json(1e9, 0)]}
@@ -27,3 +28,20 @@ def test_the_health_follows_even_without_a_watch_event_and_is_unknown_without_a_
         until(lambda: not cluster()["reachable"])
         assert (cluster()["health"], cluster()["status"]["health"]) == ("unknown", "degraded")
         shop.start()
+
+
+def reply_from(release):
+    return {"ok": True, "status": {**status(), "nodes": {"n2": {"version": release}}}}
+
+
+@pytest.mark.parametrize("release", ["0.7.0", "0.10.1", "1.0.0", None])
+def test_the_last_release_and_later_ones_are_followed(release):
+    assert cluster_feed.extract_status(reply_from(release))["health"] == "ok"
+
+
+def test_an_older_cluster_is_unreachable_with_the_reason():
+    first_release = reply_from(None)
+    del first_release["status"]["health"]
+    for reply in (reply_from("0.6.0"), first_release):
+        with pytest.raises(EndpointUnreachable, match="n2 runs Sundog 0.6.0 or older.* needs 0.7.0 or later"):
+            cluster_feed.extract_status(reply)

@@ -10,7 +10,7 @@ from types import SimpleNamespace
 
 from sundog.console import main
 from sundog.console.grafana_dashboard import build_dashboard
-from sundog.console.metrics import METRICS, ScrapeCollector
+from sundog.console.metrics import METRICS
 from sundog.console.settings import ApiToken
 from sundog.daemon.operations import history
 from sundog.incident.downtime_statistics import read_outages, sum_totals
@@ -20,7 +20,7 @@ from sundog.incident.timestamps import format_timestamp
 from unit.console.console_server import serve
 from unit.console.scrapes import make_replies, problem, values
 from unit.control.fake_daemon import coordinator
-from unit.coordinator import group, status
+from unit.coordinator import group
 from unit.replica_statuses import WITH_KEPT_DATA
 
 
@@ -43,31 +43,6 @@ def test_unreachable_cluster_and_missing_part_are_reported_and_names_are_escaped
         'sundog_node_up{cluster="shop",node="n2"} 1.0',
         'sundog_scrape_success{cluster="shop",part="links"} 0.0',
     } <= set(lines)
-
-
-def test_earlier_coordinators_group_is_unhealthy_by_ledger_or_check_results():
-    bad = {"state": "bad"}
-    stays = "ill on n1: db: refused; stays: it has no other node"
-    told = status(
-        stays=group(why=stays, ill="ill on n1: db: refused"),
-        resource=group(watch={"db": bad}),
-        monitor=group(monitors={"page": bad}),
-        well=group(watch={"db": {"state": "good"}}),
-        member=group(monitors={"a": {**bad, "acts": False}}),
-        moved=group(why="ill on n2: db: refused"),
-        off=group(state="offline", why=stays),
-    )
-    scrape = ScrapeCollector({"shop": {"status": told, **dict.fromkeys(("links", "quorum", "monitors", "outages"))}})
-    (family,) = (one for one in scrape.collect() if one.name == "sundog_group_ill")
-    assert {one.labels["group"]: one.value for one in family.samples} == {
-        "stays": 1,
-        "resource": 1,
-        "monitor": 1,
-        "well": 0,
-        "member": 0,
-        "moved": 0,
-        "off": 0,
-    }
 
 
 def test_the_health_and_the_problems_are_the_coordinators():

@@ -22,8 +22,8 @@ OWNER_DOWN = problem("group-owner-down", "web", "n1")
 VOTE_LOST = problem("vote-lost", "witness")
 FAILING = [problem(code, "web") for code in ("group-unhealthy", "group-recovering", "group-down")]
 DRAINED = problem("maintenance", "node n1", "n1", planned=True)
-EARLIER = make_replies()
-del EARLIER["status"]["health"], EARLIER["status"]["problems"]
+UNKNOWN = make_replies()
+UNKNOWN["status"]["health"] = "unknown"
 
 #: For each scenario: the clusters' replies at a given minute, the minutes to evaluate, and the alerts that fire then.
 SCENARIOS = {
@@ -40,7 +40,7 @@ SCENARIOS = {
         ["SundogClusterMetricsAbsent"],
     ),
     "unreachable": (lambda minute: {"shop": None}, (2, 20), ["SundogClusterUnreachable"]),
-    "earlier version": (lambda minute: {"shop": EARLIER}, (16,), ["SundogHealthUnknown"]),
+    "unknown health": (lambda minute: {"shop": UNKNOWN}, (16,), ["SundogHealthUnknown"]),
     "a part is missing": (lambda minute: {"shop": make_replies(links=None)}, (11,), ["SundogScrapeIncomplete"]),
     "owner down": (
         lambda minute: {"shop": make_replies(OWNER_DOWN, age_s=60 * minute)},

@@ -6,7 +6,6 @@ import re
 import pytest
 
 from lab.console.fake_coordinator import fake_coordinator_at, healthy_status
-from sundog.console.translations import add_translations
 from sundog.language import PSEUDO
 from sundog.language.translation import translate
 from sundog.messages import msg
@@ -66,12 +65,3 @@ def test_refusals_are_translated(console, path):
     for browser in (console.stranger(), console.browser()):
         reply = browser.send("POST", f"/api/v1/{path}", {}, {"X-Language": PSEUDO}).json
         assert not re.search("[a-z] [a-z]", reply["translations"][reply["error"]])
-
-
-def test_only_the_sentences_of_earlier_releases_are_matched():
-    text = "group web is healthy again on n2"
-    entry = {"time": "2026-01-01T00:00:00Z", "code": "GROUP-WELL", "text": text}
-    assert list(add_translations({"entries": [entry]}, "ja")["translations"]) == [text]
-    foreign = [{**entry, "code": "NOTE"}, {**entry, "text": msg("{output}", output=text)}]
-    reply = {"entries": foreign, "said": text, "reason": text, "lines": [text], "source": text}
-    assert add_translations(reply, "ja")["translations"] == {}

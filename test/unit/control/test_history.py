@@ -9,7 +9,6 @@ import pytest
 from sundog import peer_requests
 from sundog.cli.main import run
 from sundog.cli.parts.command_context import Session
-from sundog.core.ledger import formats
 from sundog.incident import journal_entries
 from sundog.incident.correlate import format_timestamp
 from sundog.incident.failover_timeline import STARTED, GroupMove, TimelinePhase, with_steps
@@ -32,10 +31,7 @@ def sundog(capsys):
 async def wait_until_settled(cluster):
     await cluster.until(
         lambda: all(
-            cluster.entry(one.name).state == "online"
-            and len(one.run.daemon.members()) == 3
-            and one.run.node.ledger.format >= formats.SECOND
-            for one in cluster.machines
+            cluster.entry(one.name).state == "online" and len(one.run.daemon.members()) == 3 for one in cluster.machines
         ),
         30,
     )
@@ -169,7 +165,6 @@ def test_log_continues_after_the_clocks_are_set_back(tmp_path, sundog, monkeypat
 def test_the_leaders_refusals_reach_every_node_with_a_code(tmp_path):
     async def scene(cluster):
         await wait_until_settled(cluster)
-        await cluster.until(lambda: all(one.run.node.ledger.format >= formats.THIRD for one in cluster.machines), 30)
         follower = next(one for one in cluster.machines if one.name != one.run.node.leader)
 
         async def refusal(**words):

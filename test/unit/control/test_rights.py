@@ -157,7 +157,14 @@ def test_group_administrator_sees_only_that_group(shop):
     shop.becomes(
         later_field="payroll",
         maintenance=[
-            {"what": what} for what in ("the cluster", "node n1", "group web", "group payroll", "monitor payroll.db")
+            {"scope": {"node": "", "group": "", "name": "", **scope}}
+            for scope in (
+                {},
+                {"node": "n1"},
+                {"group": "web"},
+                {"group": "payroll"},
+                {"group": "payroll", "name": "db"},
+            )
         ],
     )
     for group in ("web", "payroll", ""):

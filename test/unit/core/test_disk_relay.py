@@ -31,7 +31,7 @@ LEDGER = Ledger(version=7, format=formats.NEWEST)
 LEADER_BLOCK = Block("n3", BALLOT, BALLOT, LEDGER, 7)
 
 
-def create_relay(name, nodes=THREE, run=THIS_RUN, ledger_format=formats.NEWEST, on_disk=(), leadership=None):
+def create_relay(name, nodes=THREE, run=THIS_RUN, on_disk=(), leadership=None):
     """Return the relay of a node that has no links."""
     view = DeviceView({block.writer: block for block in on_disk})
     state = SimpleNamespace(
@@ -48,7 +48,7 @@ def create_relay(name, nodes=THREE, run=THIS_RUN, ledger_format=formats.NEWEST, 
         voting=SimpleNamespace(
             roll=SimpleNamespace(idle={"disk1": PULSE}), disks=SimpleNamespace(by_name={"disk1": view})
         ),
-        ledger=Ledger(format=ledger_format),
+        ledger=Ledger(format=formats.NEWEST),
         timing=Timing(10.0),
         leader=None,
         leadership=leadership,
@@ -60,12 +60,10 @@ def create_relay(name, nodes=THREE, run=THIS_RUN, ledger_format=formats.NEWEST, 
 
 
 def read_note(echo_run, echo_at, timeout_s=10.0):
-    """Return the relay of a node that has read the note of version 0.5.0 at time 100, and the frames that it took."""
-    relay = create_relay("n1", ("n1", "n2"), ledger_format=formats.SIXTH)
-    heartbeats = (Heartbeat(1, 2.0, 3, "hostid"),)
-    note = DiskNote(
-        ("boot2", 1), 5.0, echo_run, echo_at, False, True, False, {}, heartbeats=heartbeats, timeout_s=timeout_s
-    )
+    """Return the relay of a node that has read a note at time 100, and the frames that it took."""
+    relay = create_relay("n1", ("n1", "n2"))
+    section = NoteSection(echo_run, echo_at, False, heartbeats=(Heartbeat(1, 2.0, 3, "hostid"),))
+    note = DiskNote(("boot2", 1), 5.0, None, 0.0, False, False, True, {}, timeout_s=timeout_s, sections={"n1": section})
     return relay, relay.read_notes(100.0, "disk1", [Block("n2", note=note)])
 
 
@@ -96,17 +94,16 @@ def test_frames_count_only_with_an_echo_from_the_last_timeout(echo_run, echo_at,
     assert len(frames) == count
 
 
+def test_note_in_the_fields_of_a_pair_is_decoded_and_ignored():
+    heartbeats = (Heartbeat(1, 2.0, 3, "hostid"),)
+    note = DiskNote(("boot2", 1), 5.0, THIS_RUN, 99.0, False, True, False, {}, heartbeats=heartbeats)
+    assert take(create_relay("n1", ("n1", "n2")), unpack(Block, pack(Block("n2", note=note)))) == []
+
+
 @pytest.mark.parametrize("timeout_s, count", [(10.0, 1), (0.0, 1), (20.0, 0)])
 def test_frames_of_a_node_with_another_timeout_are_dropped(timeout_s, count):
     _, frames = read_note(THIS_RUN, 99.0, timeout_s)
     assert len(frames) == count
-
-
-def test_note_for_version_0_5_0_has_its_frames_but_no_sections_or_votes():
-    relay, _ = read_note(THIS_RUN, 99.0)
-    grant = Grant(1, 2.0, BALLOT, 7)
-    note = write(relay, 100.5, Block("n1"), Send("n2", grant), Send("n2", Write(5, LEADER_BLOCK))).note
-    assert note == DiskNote(THIS_RUN, 100.5, ("boot2", 1), 5.0, False, True, False, {}, grants=(grant,), timeout_s=10.0)
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,6 @@ from typing import Any
 
 import pytest
 
-from sundog.core.cause.codes import RESOURCE_FAILED, Cause
 from sundog.core.ledger import formats
 from sundog.core.ledger._node_readiness import decode_readiness
 from sundog.core.ledger.ledger import STARTING, Failure, GroupEntry, Ledger, Member
@@ -88,24 +87,12 @@ def test_vote_file_of_the_first_release_round_trips_unchanged() -> None:
 
 
 def test_added_field_is_sent_only_if_set_and_allowed_by_the_format() -> None:
-    entry = GroupEntry(identities={"pool tank": "1234"})
-    ledger = Ledger(groups={"web": entry}, format=formats.SECOND)
+    entry = GroupEntry(unforced=("pool tank",))
+    ledger = Ledger(groups={"web": entry}, format=formats.NINTH)
     assert unpack(Ledger, pack(ledger)) == ledger == ledger.reduced_to_format()
-    assert replace(ledger, format=formats.FIRST).reduced_to_format() == Ledger(groups={"web": GroupEntry()})
+    assert replace(ledger, format=formats.OLDEST).reduced_to_format().groups == {"web": GroupEntry()}
     with pytest.raises(FrameError):
-        unpack(Ledger, pack(ledger)[:-1] + b",0]")
-
-
-def test_a_failure_has_no_more_than_the_format_in_use_allows() -> None:
-    finding = Cause(RESOURCE_FAILED, resource="ip", detail="down")
-    entry = GroupEntry(failures=(Failure("n2", 1, "reworded", True, "host-fault", finding, 4),), repairs={"n1": 1})
-    for known, failure in (
-        (formats.FIRST, Failure("n2", 1, "ip: down")),
-        (formats.SECOND, Failure("n2", 1, "ip: down", True)),
-    ):
-        assert Ledger(groups={"web": entry}, format=known).reduced_to_format().groups == {
-            "web": GroupEntry(failures=(failure,))
-        }
+        unpack(Ledger, pack(replace(ledger, released={"n1": ()}))[:-1] + b",0]")
 
 
 @pytest.mark.parametrize(
@@ -250,9 +237,3 @@ def test_node_that_returns_with_an_earlier_release_is_refused(old_format: int, r
     told = [one.text for one in effects_of(effects.JournalMessage, cell.run(3.0).done["n3"]) if one.code == "REFUSED"]
     assert reason in told[0] and remedy in told[0]
     assert not cell.nodes["n1"].ledger.members["n3"].joined
-
-
-def test_inherited_properties_are_not_recorded_while_an_owner_or_a_leader_may_be_unable_to_update_them() -> None:
-    report = GroupReport("web", 1, "online", identities={"dataset tank/web": "/tank", "zone web": "sparse"})
-    assert report.reduced(formats.THIRD).identities == {"zone web": "sparse"}
-    assert report.reduced(formats.FOURTH) == report

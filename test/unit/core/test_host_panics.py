@@ -64,12 +64,6 @@ def test_one_host_that_keeps_panicking_counts_once():
     assert draft.entry("g0").host_loss.count == 1
 
 
-def test_earlier_format_records_no_panic():
-    draft = build_draft(1, formats.SIXTH)
-    lose(draft, "n1")
-    assert draft.entry("g0") == draft.entry("g0").reduced(formats.SIXTH) and not draft.entry("g0").host_loss
-
-
 def describe_dump(crash_time, message="BAD TRAP: type=e"):
     return (
         "nvlist version: 0\n\tclass = ireport.os.sunos.panic.dump_pending_on_device\n\tattr = (embedded nvlist)\n"

@@ -205,10 +205,6 @@ def test_ledger_keeps_the_host_loss_and_the_move_of_every_group(after_loss):
     ledger = ledger_size.fit_ledger(ledger, measure_ledger)
     assert len(pack_body(Write(1, Block("n1", ledger=ledger)))) < min(SLOT_BYTES, serial_link.MAX_MESSAGE_BYTES)
     assert all(entry.host_loss.restraint == PAUSED and entry.used_moves for entry in ledger.groups.values())
-    older = replace(ledger, format=formats.SIXTH).reduced_to_format()
-    assert all(entry.host_loss and not entry.used_moves for entry in older.groups.values())
-    older = replace(ledger, format=formats.FIFTH).reduced_to_format()
-    assert not any(entry.host_loss for entry in older.groups.values())
 
 
 def test_descriptions_of_programs_give_way_but_not_the_records_that_a_start_needs():

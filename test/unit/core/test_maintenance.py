@@ -156,8 +156,6 @@ def test_the_end_of_one_suspension_does_not_end_the_next() -> None:
     assert cell.ask(EndMaintenance(expired_at=3000)) == (True, "the cluster is in service again")
 
 
-def test_maintenance_records_round_trip_and_are_refused_in_format_1() -> None:
-    ledger = Ledger(format=formats.SECOND, maintenance={"node n1": PATCHING})
+def test_maintenance_records_round_trip() -> None:
+    ledger = Ledger(format=formats.OLDEST, maintenance={"node n1": PATCHING})
     assert unpack(Ledger, pack(ledger)) == ledger
-    said = maintenance.begin_or_end(BeginMaintenance(PATCHING), CLUSTER, Ledger(), NodeConditions())
-    assert not said.ok and said.ledger.maintenance == {}

@@ -24,7 +24,6 @@ def leader_reply(
     nodes: tuple[str, ...] = NODES,
     now: float = 20.0,
     away: str = "",
-    newest: int = formats.SECOND,
     state: str = "stopped",
 ) -> Told:
     """Return the reply of the leader n1. n1 and n2 vote; n3 reports web in this `state`, unless it is `away`."""
@@ -34,7 +33,7 @@ def leader_reply(
         CLUSTER.digest,
         {node: Member("b1", 4096, f"h{node}", node != away) for node in NODES},
         voters=STORE_IDS,
-        format=newest,
+        format=formats.OLDEST,
     )
     peers = Membership(nodes, CLUSTER.timing.timeout_s)
     for node in NODES:

@@ -8,7 +8,6 @@ import pytest
 
 from sundog.core.cause import sentences, truncation
 from sundog.core.cause.codes import Cause
-from sundog.core.lead import vote_handover
 from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.messages import effects, events, requests
 from sundog.core.messages.check_result import failed_check
@@ -57,8 +56,8 @@ def test_no_cause_has_untranslated_words(code, names):
 
 
 def test_texts_that_other_releases_and_scripts_compare_keep_their_wording():
-    assert vote_handover.SHUTDOWN_REASON == "its coordinator is being stopped"
-    assert group_placement.ELIGIBLE_VERDICTS == ("chosen", "fits", "fits, but a preferred node may join yet")
+    verdicts = (group_placement.CHOSEN, group_placement.FITS, group_placement.FITS_LATER)
+    assert verdicts == ("chosen", "fits", "fits, but a preferred node may join yet")
     assert manual_standbys.ON_REQUEST == "it takes over only on request"
 
 

@@ -10,8 +10,6 @@ from sundog.config.fields import Cidr
 from sundog.config.model import Cluster, Group, LanLink, NodeSpec, ReplicaSpec, Resource, Timing
 from sundog.core.cause.utc_times import format_utc
 from sundog.core.group import exclusive_resources
-from sundog.core.ledger import formats
-from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.frames import Heartbeat, LedgerIs
 from sundog.core.messages.replicas import COMPLETE, LocalCopy, ReplicaBeat, StandbyLag
 from sundog.core.placement import forecast, group_placement, standby_forecast, what_if
@@ -107,20 +105,11 @@ def test_a_lapsed_consent_lets_no_dataset_be_adopted():
         assert (record.accepted, record.is_original) == expected
 
 
-def test_no_replicated_group_starts_while_the_ledger_cannot_hold_its_record():
-    older = replace(running(), format=formats.SECOND).reduced_to_format()
-    assert older.groups["db"].replica is None
-    assert (
-        group_placement.place_group(cluster().groups["db"], NodeConditions(), Ledger(format=formats.SECOND)).node
-        is None
-    )
-
-
 def test_a_running_group_does_not_get_a_replica():
     new = cluster()
     old = replace(new, groups={"db": Group("db", NODES, (Resource("app", "exec", (), ()),))})
     both = replace(new.groups["db"], resources=(*old.groups["db"].resources, *new.groups["db"].resources))
-    ledger = replace(forecast.stable_ledger(old), format=formats.THIRD)
+    ledger = forecast.stable_ledger(old)
     for replica, live in ((None, {"db": ()}), (both.replica, {})):
         extended = replace(new, groups={"db": replace(both, replica=replica)})
         assert exclusive_resources.live_groups(diff(old, extended), extended, ledger) == live

@@ -112,13 +112,6 @@ def test_many_runs_of_jobs_neither_fill_the_ledger_nor_displace_the_operator():
     assert len(leader.ledger.maintenance["group web"].others) == MAX_SUSPENSIONS - 1
 
 
-def test_earlier_format_keeps_one_suspension():
-    job = replace(JOB, by="bob", caller="")
-    leader = Leader(replace(OPERATOR, caller=""), job, ledger_format=formats.SIXTH)
-    assert leader.ledger.maintenance == {"group web": job}
-    assert leader.resume("") == []
-
-
 def test_user_who_suspends_too_often_loses_an_own_suspension():
     tenant = [replace(JOB, reason=str(n), by="ann", caller=f"n1 job {n} {n} {n}") for n in range(MAX_SUSPENSIONS)]
     assert "upgrade" in Leader(*tenant[1:], OPERATOR).ask(BeginMaintenance(tenant[0], "web"))

@@ -160,9 +160,8 @@ def test_a_report_leaves_out_what_is_recorded_only_while_the_group_is_online():
     assert pool_device_records.without_recorded(replace(report, state="stopped"), ledger).devices == ENTRY.devices
 
 
-def test_the_record_travels_in_format_3_only():
+def test_the_record_round_trips():
     assert unpack(GroupEntry, pack(ENTRY)) == ENTRY
-    assert not Ledger(groups={"db": ENTRY}, format=formats.SECOND).reduced_to_format().groups["db"].devices
 
 
 def test_the_record_follows_a_pool_to_another_group():
@@ -235,12 +234,11 @@ def test_accepted_loss_is_bound_to_its_epoch_and_node_and_ends_when_the_group_is
     assert ledger.with_group(group.name, replace(entry, wanted="offline")).groups[group.name].devices == ENTRY.devices
 
 
-def test_consent_to_a_missing_log_needs_format_5_and_leaves_no_record():
+def test_consent_to_a_missing_log_leaves_no_record():
     group = next(iter(large_cluster.cluster().groups.values()))
-    ledger = Ledger(groups={group.name: replace(ENTRY, state="offline", devices={})}, format=5)
+    ledger = Ledger(groups={group.name: replace(ENTRY, state="offline", devices={})})
     ask = AcceptDataLoss(group.name, "n2", 3, {}, without_logs=("pool tank",))
     nodes = NodeConditions(not_ready=decode_by_node({"n2": {group.name: "no log"}}))
-    assert not data_loss_consent.accept_data_loss(ask, replace(ledger, format=4), group, nodes).ok
     entry = data_loss_consent.accept_data_loss(ask, ledger, group, nodes).ledger.groups[group.name]
     assert pool_devices.to_identities(entry.devices) == {"without log pool tank": "yes"}
     starting = ledger.with_group(group.name, replace(entry, state="starting"))

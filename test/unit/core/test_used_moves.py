@@ -11,7 +11,7 @@ from sundog.core.cause.codes import Cause
 from sundog.core.lead import _used_moves, operator_requests
 from sundog.core.lead.condition_timer import Stopwatch
 from sundog.core.lead.planning_types import PlanDraft
-from sundog.core.ledger import failure_causes, formats
+from sundog.core.ledger import failure_causes
 from sundog.core.ledger.ledger import ONLINE, STARTING, GroupEntry, Ledger
 from sundog.core.messages.frames import GroupReport
 from sundog.core.messages.requests import ClearFailures
@@ -26,9 +26,9 @@ MOVED = GroupEntry(ONLINE, "n2", 2, used_moves={"wiki": "n1"})
 SENT_BACK = replace(MOVED, owner="n1")
 
 
-def has_used_move(entry, resource="wiki", has_served=True, ledger_format=formats.NEWEST):
+def has_used_move(entry, resource="wiki", has_served=True):
     report = GroupReport("web", 2, "online", stored_finding=replace(WIKI, resource=resource), has_served=has_served)
-    return _used_moves.has_used_move(entry, report, ledger_format)
+    return _used_moves.has_used_move(entry, report)
 
 
 def test_another_resource_has_its_own_move_once_it_has_worked():
@@ -44,12 +44,6 @@ def test_two_resources_do_not_send_the_group_back_and_forth():
 def test_group_that_was_sent_back_moves_again_unless_it_has_failed_on_the_other_node():
     assert not has_used_move(SENT_BACK)
     assert has_used_move(add_failure(SENT_BACK, "n2", replace(WIKI, resource="data")))
-
-
-def test_failures_stand_for_the_record_in_an_earlier_format():
-    entry = replace(MOVED, used_moves={})
-    assert not has_used_move(entry, ledger_format=formats.SIXTH)
-    assert has_used_move(add_failure(entry, "n1", WIKI, ran=True), ledger_format=formats.SIXTH)
 
 
 def keeps_record(*steps):

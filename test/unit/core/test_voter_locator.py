@@ -17,7 +17,7 @@ CLUSTER = Cluster("shop", "key", {}, {}, {}, holders={"d1": OLD})
 
 def ledger_with(*devices, arbiter=None):
     voters = {device.name: "store" for device in devices}
-    return Ledger(5, 2, "newer", voters=voters, format=formats.FIFTH, locations=build_locations(devices, arbiter))
+    return Ledger(5, 2, "newer", voters=voters, format=formats.OLDEST, locations=build_locations(devices, arbiter))
 
 
 def locate(ledger):
@@ -46,11 +46,6 @@ def test_only_a_leader_with_the_active_configuration_changes_a_location():
     used = build_locations([OLD], None)
     assert with_locations(ledger, used, "older") is ledger
     assert with_locations(ledger, used, "newer").locations == used
-
-
-def test_earlier_format_gets_no_locations():
-    ledger = Ledger(voters={"d1": "store"}, format=formats.FOURTH)
-    assert with_locations(ledger, build_locations([OLD], None), "") is ledger
 
 
 def test_every_kind_of_location_is_encoded():

@@ -138,12 +138,11 @@ def test_only_an_even_set_has_votes_to_spare_and_no_side_gains_a_majority(
     assert list_dispensable(build_cluster(nodes, disks, **sites), [*nodes, *disks]) == [*dispensable]
 
 
-@pytest.mark.parametrize(("ledger_format", "aside"), [(formats.SIXTH, {}), (formats.NEWEST, {"d": "1"})])
-def test_a_vote_is_set_aside_only_if_every_node_knows_that_record(ledger_format: int, aside: dict[str, str]) -> None:
-    ledger = replace(LEDGER, voters={**ABC, "d": "1"}, format=ledger_format)
+def test_the_vote_of_a_silent_voter_is_set_aside() -> None:
+    ledger = replace(LEDGER, voters={**ABC, "d": "1"})
     present = VoterPresence(ABC, silent=frozenset("d"))
     after = voter_changes.next_step(ledger, (*"abcd",), present, build_cluster("abcd")).ledger
-    assert (after.set_aside, after.next_voters) == (aside, ABC if aside else {})
+    assert (after.set_aside, after.next_voters) == ({"d": "1"}, ABC)
 
 
 def test_no_vote_is_set_aside_beside_the_ping_tie_breaker() -> None:

@@ -16,7 +16,6 @@ from sundog.daemon.handover.graceful_shutdown import shut_down_gracefully
 from sundog.errors import SundogError
 from sundog.fmris import fmri_of
 from sundog.units import Unit
-from unit.core.earlier_leader import forget_requests
 from unit.daemon.fake_manager import parse_status
 from virtual import threads, three_nodes
 from virtual.machine import Machine
@@ -242,18 +241,6 @@ def test_idle_nodes_keep_voting_until_the_last_owner_has_stopped_its_groups(tmp_
             lambda: all(machine.task is not None and machine.task.done() for machine in cluster.machines), slow + 15
         )
         assert not any(machine.resets for machine in cluster.machines) and not cluster.owner()
-
-    run_on_three_nodes(tmp_path, scene)
-
-
-def test_node_can_shut_down_under_a_leader_of_an_earlier_version(
-    tmp_path: Any, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    forget_requests(monkeypatch, "leave-gently", "retire")
-
-    async def scene(cluster: ThreeNodes) -> None:
-        await disable_coordinator(cluster, await wait_until_online(cluster, "n1"))
-        await cluster.until(lambda: cluster.owner() == "n2")
 
     run_on_three_nodes(tmp_path, scene)
 

@@ -29,7 +29,7 @@ def test_a_long_stored_history_is_cut_to_the_latest_outages():
     recent = recent_outages.RecentOutages(ClusterClock(), print)
     for record in recent_outages.select_recent(stored):
         recent.add(record)
-    recent.log_ended(False, 2.0)
+    recent.log_ended(False)
     assert sum(map(len, recent._of_groups.values())) < 10
     still_open = [outage for outage in find_outages(stored, 0) if not outage.ended]
     assert {outage.group for outage in still_open} == {"db", "web"}

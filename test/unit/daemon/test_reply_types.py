@@ -19,11 +19,9 @@ REQUESTS = (
     {"op": "check-activity", "group": "web", "resource": "ip"},
     {"op": "probe-facts", "group": "web", "probe": "none"},
     {"op": "fence-test"},
-    {"op": "release", "sender": "n2"},
     {"op": "release-finish"},
     {"op": "released", "group": "web", "resource": "ip"},
     {"op": "network-contacts"},
-    {"op": "expect-failover", "node": "n2"},
 )
 
 

@@ -54,7 +54,6 @@ def find(source, ledger, surviving, store_id="store"):
         (4, "", build_ledger("n1 n2 n3", "n1 n2 n3 n4", "n4"), "n3 n4", "set-aside: n1 n2"),
         (3, DISK, build_ledger("n1 n2 disk1", set_aside="n3"), "n2 n3", "set-aside: n1 disk1"),
         (4, "", build_ledger("n1 n2 n3 n4"), "n3 n4", "possibly-set-aside: n1 n2"),
-        (4, "", build_ledger("n1 n2 n3 n4", format=formats.SIXTH), "n3 n4", None),
         (2, "", build_ledger("n1 n2", "n1"), "n2", "moved-votes: n1"),
         (2, "", Ledger(), "n2", "unknown-votes: n1"),
     ],

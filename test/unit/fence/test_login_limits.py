@@ -9,6 +9,7 @@ from sundog.config.model import FenceLevel, NodeSpec
 from sundog.config.sections.fence_agents import Agent
 from sundog.core.messages.effects import Fence
 from sundog.daemon import fencing
+from sundog.daemon.fence_devices import _power_on_retries
 from sundog.daemon.fence_devices.login_limits import FENCE_PAUSES_S, SUSPECTED_FENCE_PAUSES_S, account_of
 from sundog.fence import agent
 from sundog.fence.ipmi import Params as Ipmi
@@ -26,6 +27,12 @@ SERVER = "10.9.0.1"
 @pytest.fixture(autouse=True)
 def agents_with_addresses(monkeypatch):
     monkeypatch.setattr(agent, "describe_device", lambda params: params.address)
+
+
+@pytest.fixture(autouse=True)
+def no_wait_for_the_ledger(monkeypatch):
+    """These devices run in the event loop, which cannot sleep."""
+    monkeypatch.setattr(_power_on_retries, "wait_until", lambda *arguments: True)
 
 
 def refusing_world(nodes, kind="ipmi", password="/p"):

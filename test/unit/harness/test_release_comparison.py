@@ -30,7 +30,6 @@ SWITCHES = Trouble("reboot_switches", 25.0, 20.0, NODES, BOTH)
 TYPO = Trouble("break_application", 0.0, 20.0, ("n1",), group="web")
 SCENARIO = Scenario(0, NODES, "n1", "", (), GROUPS, (POWER_CUT, SWITCHES))
 FLAWLESS = Outcome()
-FAILED_STOP, LASTING_ISOLATION = (trade.name for trade in list_trades("0.6.0"))
 
 
 def down(seconds, group="web", at_s=0.0, resets=()):
@@ -103,61 +102,25 @@ def with_disk(*troubles, nodes=NODES, groups=GROUPS[:1]):
 
 
 UNPLUGGED = Trouble("unplug", 0.0, 60.0, ("n1",), BOTH)
-SPLIT = Trouble("split", 0.0, 60.0, ("n1",), BOTH, NODES[1:])
+CUT_OFF = SCENARIO._replace(troubles=(UNPLUGGED._replace(links=BOTH[:1]), TYPO._replace(lasts_s=60.0)))
 
 
 def test_trade_covers_its_resets_and_the_downtime_after_them():
-    verdict = judge(down(21, at_s=25), down(139, at_s=25, resets=reset(40, "n1")), with_disk(UNPLUGGED), TRADES)
-    assert not verdict.has_failed and verdict.trades == {LASTING_ISOLATION}
+    verdict = judge(down(21, at_s=5), down(139, at_s=5, resets=reset(6, "n1")), CUT_OFF, TRADES)
+    assert not verdict.has_failed and verdict.trades == {"an unproven stop resets a host that is cut off"}
 
 
 @pytest.mark.parametrize(
     "candidate",
     [
-        Outcome(reset(8, "n2") + reset(40, "n1")),
-        down(139, resets=reset(40, "n1")),
-        Outcome(reset(40, "n1"), second_copies=("web.data",)),
+        Outcome(reset(6, "n1") + reset(8, "n2")),
+        down(139, resets=reset(14, "n1")),
+        Outcome(reset(6, "n1"), second_copies=("web.data",)),
     ],
     ids=["another reset", "earlier downtime", "second copy"],
 )
 def test_trade_covers_nothing_else(candidate):
-    assert judge(FLAWLESS, candidate, with_disk(UNPLUGGED), TRADES).has_failed
-
-
-@pytest.mark.parametrize(
-    ("troubles", "victim", "at_s", "is_traded"),
-    [
-        ((UNPLUGGED,), "n1", 40, True),
-        ((UNPLUGGED._replace(kind="filter_output"),), "n1", 40, True),
-        ((UNPLUGGED._replace(nodes=NODES[:2]),), "n1", 40, True),
-        ((SPLIT, Trouble("hang_device", 0.0, 20.0, NODES)), "n1", 9, True),
-        ((UNPLUGGED,), "n1", 9, False),
-        ((UNPLUGGED._replace(lasts_s=20.0), UNPLUGGED._replace(at_s=25.0)), "n1", 40, False),
-        ((UNPLUGGED,), "n2", 40, False),
-        ((UNPLUGGED._replace(links=BOTH[:1]),), "n1", 40, False),
-        ((UNPLUGGED._replace(nodes=NODES[:3]),), "n1", 40, False),
-        ((SWITCHES._replace(at_s=0.0, lasts_s=60.0),), "n1", 40, False),
-        ((SPLIT,), "n1", 40, False),
-    ],
-)
-def test_reset_is_traded_only_for_a_node_that_has_used_its_grace(troubles, victim, at_s, is_traded):
-    outcome = Outcome(reset(at_s, victim))
-    assert judge(FLAWLESS, outcome, with_disk(*troubles), list_trades("0.6.0")).has_failed != is_traded
-    assert judge(FLAWLESS, outcome, with_disk(*troubles), list_trades("0.7.0")).has_failed
-
-
-@pytest.mark.parametrize(("max_loss_s", "is_traded"), [(15.4, True), (60.0, False)])
-def test_early_reset_is_traded_only_for_a_small_max_loss(max_loss_s, is_traded):
-    scenario = with_disk(UNPLUGGED, groups=(GROUPS[1]._replace(max_loss_s=max_loss_s),))
-    assert judge(FLAWLESS, Outcome(reset(9, "n1")), scenario, list_trades("0.6.0")).has_failed != is_traded
-
-
-@pytest.mark.parametrize(("later_s", "is_traded"), [(15.0, True), (2.0, False)])
-def test_half_of_the_votes_isolate_a_node_only_after_one_is_set_aside(later_s, is_traded):
-    troubles = (Trouble("unplug", 0.0, 60.0, NODES[:2], BOTH), Trouble("unplug", later_s, 60.0, ("n3",), BOTH))
-    scenario = with_disk(*troubles, nodes=(*NODES, "n5"))
-    outcome = Outcome(reset(later_s + 40, "n3"))
-    assert judge(FLAWLESS, outcome, scenario, list_trades("0.6.0")).has_failed != is_traded
+    assert judge(FLAWLESS, candidate, CUT_OFF, TRADES).has_failed
 
 
 HANGING = Group("web", ADDRESSED, NODES, STOP_NEEDS_NETWORK)
@@ -183,17 +146,14 @@ def test_later_failover_is_traded_only_if_the_group_cannot_leave_an_isolated_nod
     assert judge(down(20), down(down_s), scenario, list_trades("0.7.0")).has_failed != is_traded
 
 
-def test_unproven_stop_may_wait_but_resets_no_healthy_host():
-    def judge_typo(candidate, version):
-        return judge(down(4), candidate, SCENARIO._replace(troubles=(TYPO,)), list_trades(version))
-
-    assert not judge_typo(down(12), "0.6.0").has_failed and judge_typo(down(12), "0.6.0").trades == {FAILED_STOP}
-    assert all(judge_typo(down(4, resets=reset(5, "n1")), version).has_failed for version in ("0.6.0", "0.7.0"))
+def test_unproven_stop_resets_no_healthy_host():
+    scenario = SCENARIO._replace(troubles=(TYPO,))
+    assert judge(down(4), down(4, resets=reset(5, "n1")), scenario, list_trades("0.7.0")).has_failed
 
 
 def test_unproven_stop_may_reset_a_host_that_is_cut_off_but_not_wait_there():
-    scenario = SCENARIO._replace(troubles=(UNPLUGGED._replace(links=BOTH[:1]), TYPO._replace(lasts_s=60.0)))
-    assert judge(down(16), down(60), scenario, list_trades("0.6.0")).has_failed
+    scenario = CUT_OFF
+    assert judge(down(16), down(60), scenario, list_trades("0.7.0")).has_failed
     assert not judge(down(60), down(16, resets=reset(6, "n1")), scenario, list_trades("0.7.0")).has_failed
     assert judge(down(60), down(16, resets=reset(6, "n2")), scenario, list_trades("0.7.0")).has_failed
 

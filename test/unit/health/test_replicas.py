@@ -10,7 +10,7 @@ from sundog.core.ledger.replicas import ReplicaRecord
 from sundog.health import replica_problems
 from sundog.health.problem import sort_worst_first
 from sundog.language import PSEUDO
-from sundog.language.matching import translate_line
+from sundog.language.translation import translate
 from sundog.replication.duties import CopyReport, CopyState, FaultCode, FullCopyProgress, ReplicationFault
 from unit.replica_statuses import FULL_POOL, WITH_KEPT_DATA, replica
 
@@ -54,7 +54,7 @@ def test_each_trouble_has_its_code_and_names_the_standby(changes, codes):
     found = problems(**changes)
     assert [(one.code, one.node, one.planned) for one in found] == [(code, "n2", False) for code in codes]
     for one in found:
-        assert one.remedy and translate_line(one.message, PSEUDO) != one.message
+        assert one.remedy and translate(one.message, PSEUDO) != one.message
 
 
 @pytest.mark.parametrize("detail, shown", [("n2: out of space", "out of space"), ("n1: I/O error", "n1: I/O error")])

@@ -13,7 +13,6 @@ from sundog.core.ledger.ledger import GroupEntry, Ledger, Member
 from sundog.health import evidence_codec, group_problems
 from sundog.health.evidence import Evidence, NodeReport
 from sundog.health.group_problems import find_group_problems
-from sundog.health.problem import Problem
 from sundog.health.service_state import read_service
 
 CLUSTER = Cluster("shop", "key", {}, {}, {"web": Group("web", ("n1",), ())})
@@ -22,10 +21,6 @@ EPOCH = 7
 
 def report_verdict(state, code=codes.NONE, epoch=EPOCH):
     return NodeReport(verdicts={"web": Verdict(state, Cause(code), epoch)})
-
-
-def report_problem(code, group="web"):
-    return NodeReport((Problem(code, "web", "n1", "a message", "a remedy", group),))
 
 
 def build_evidence(report, cause=codes.MOVED):
@@ -47,12 +42,6 @@ def build_evidence(report, cause=codes.MOVED):
         (NodeReport(verdicts={}), codes.FAILOVER, "failed"),
         (None, codes.MOVED, "unknown"),
         (report_verdict("of a later version"), codes.MOVED, "unknown"),
-        (NodeReport(), codes.MOVED, "serving"),
-        (report_problem("group-unhealthy"), codes.MOVED, "failed"),
-        (report_problem("group-unhealthy", "db"), codes.MOVED, "serving"),
-        (report_problem("check-unknown"), codes.MOVED, "unverified"),
-        (report_problem("check-unknown", None), codes.MOVED, "serving"),
-        (report_problem("monitord-down", None), codes.MOVED, "unverified"),
     ],
 )
 def test_the_state_of_an_online_group(report, cause, state):

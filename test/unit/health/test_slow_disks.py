@@ -9,7 +9,6 @@ import pytest
 from sundog import resource
 from sundog.config.load import parse
 from sundog.core.ledger import formats
-from sundog.core.ledger._features import Feature
 from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.quorum._exchange_meter import ExchangeMeter
 from sundog.health._slow_disks import find_limit_s, find_slow_disk_problems
@@ -112,14 +111,12 @@ def read_cluster(size, quorum=DISK):
 
 
 def test_the_limit_depends_on_the_number_of_nodes():
-    limits = [find_limit_s(read_cluster(size), formats.NEWEST, "disk1") for size in (2, 3, 8, 9)]
+    limits = [find_limit_s(read_cluster(size), "disk1") for size in (2, 3, 8, 9)]
     assert limits == [0.5, 0.25, 0.25, None]
 
 
 def test_a_device_that_is_no_link_has_no_limit():
-    assert find_limit_s(read_cluster(2, WITNESS), formats.NEWEST, "w1") is None
-    assert find_limit_s(read_cluster(3), Feature.NOTE_SECTIONS - 1, "disk1") is None
-    assert find_limit_s(read_cluster(2), Feature.NOTE_SECTIONS - 1, "disk1") == 0.5
+    assert find_limit_s(read_cluster(2, WITNESS), "w1") is None
 
 
 def find_problems(findings, others=()):

@@ -1,7 +1,6 @@
 """Shared storage on unfenced virtual machines needs the user's consent, and the offered fence devices end it."""
 
 import asyncio
-from types import SimpleNamespace
 
 import pytest
 
@@ -12,8 +11,6 @@ from sundog.config.risks import HostFacts, find_unaccepted_risks
 from sundog.config.validation_errors import ConfigError
 from sundog.core.ledger import formats
 from sundog.core.ledger._features import Feature, supports
-from sundog.daemon.config.version_compatibility import check_readable_by_all_nodes
-from sundog.errors import ConfigProblem
 from sundog.health.evidence import NodeReport
 from sundog.health.evidence_codec import read_report
 from sundog.resource import parameters
@@ -65,28 +62,16 @@ def test_report_of_an_earlier_release_is_read():
     assert read_report(plain) == NodeReport()
 
 
-@pytest.mark.parametrize("policy", ["notice", "warn", "accept"])
-def test_key_needs_format_4_unless_the_cluster_already_has_it(policy):
-    cluster = load(f"{SOURCE}unfenced_vms: {policy}")
-    with pytest.raises(ConfigProblem, match="unfenced_vms"):
-        check_readable_by_all_nodes(cluster, SimpleNamespace(format=3), load(SOURCE))
-    check_readable_by_all_nodes(cluster, SimpleNamespace(format=4), load(SOURCE))
-    check_readable_by_all_nodes(cluster, SimpleNamespace(format=1), load(f"{SOURCE}unfenced_vms: warn"))
-
-
 @pytest.mark.parametrize(
     "offer",
     [*format_offers("n1", GUEST), *format_offers("n1", VirtualMachine(VMWARE, GUEST.uuid))],
     ids=["libvirt", "proxmox", "vsphere"],
 )
-def test_offer_is_valid_once_completed_and_needs_format_4(offer):
+def test_offer_is_valid_once_completed(offer):
     text = f"{SOURCE}fence:\n  {offer}"
     with pytest.raises(ConfigError):
         load(text)
-    cluster = load(text.replace("<HOSTS>", "h1").replace("<VMID>", "101"))
-    check_readable_by_all_nodes(cluster, SimpleNamespace(format=4), load(SOURCE))
-    with pytest.raises(ConfigProblem, match="fence.n1.type"):
-        check_readable_by_all_nodes(cluster, SimpleNamespace(format=3), load(SOURCE))
+    load(text.replace("<HOSTS>", "h1").replace("<VMID>", "101"))
 
 
 @pytest.mark.slow

@@ -1,4 +1,7 @@
-"""Nodes with real history files, whose ledgers and clocks a test controls."""
+"""Nodes with real history files, whose ledgers and clocks a test controls.
+
+No service is checked here, so the records lack `metered`, like the stored records of ledger formats before 6.
+"""
 
 from dataclasses import replace
 
@@ -52,6 +55,8 @@ class Node:
         self.store = make_history_store(str(self.folder), "shop")
         self.store.load()
         self.chronicle.on_written = lambda entry: self.store.add([entry])
+        offer = self.chronicle._attempts.offer
+        self.chronicle._attempts.offer = lambda now, entry: offer(now, {k: entry[k] for k in entry if k != "metered"})
 
     def learns(self, ledger, leaving=()):
         before = self.ledger

@@ -13,7 +13,6 @@ from sundog.incident import queries
 from sundog.incident.correlate import build_incidents
 from sundog.incident.double_runs import find_double_runs
 from sundog.incident.history_files import read_history
-from sundog.language.matching import translate_line
 from sundog.language.translation import translate
 from sundog.messages import msg
 from sundog.platforms.service_manager import FailedRun, UnitLog
@@ -37,7 +36,7 @@ def build_alerts(folder):
 
 def assert_translated(incident):
     for text in (incident["headline"], incident["cause"], *incident["data_risks"], *incident["todo"]):
-        assert not any(clause.isascii() for clause in translate_line(text, "ja").split("; ")), text
+        assert not any(clause.isascii() for clause in translate(text, "ja").split("; ")), text
 
 
 @also_in_japanese

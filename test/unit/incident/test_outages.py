@@ -5,7 +5,6 @@ from pathlib import Path
 
 import pytest
 
-from sundog.core.ledger import formats
 from sundog.incident.timestamps import parse_timestamp
 from sundog.monitord.health_state import BAD, ProbeResult
 from virtual.cluster import run_cluster
@@ -24,7 +23,6 @@ def now():
 def run(tmp_path, scene, source=SOURCE):
     async def settled(cluster):
         await cluster.until(lambda: cluster.is_online("web", "n1") and cluster.is_online("db"))
-        await cluster.until(lambda: cluster["n1"].run.node.ledger.format >= formats.FOURTH)
         await asyncio.sleep(12)
         await scene(cluster)
 

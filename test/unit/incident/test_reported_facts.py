@@ -5,10 +5,9 @@ from asyncio import sleep
 
 import pytest
 
-from sundog.core.ledger import formats
-from sundog.core.ledger._features import Feature
 from sundog.incident.timestamps import parse_timestamp
 from sundog.monitord.health_state import GOOD, UNKNOWN, ProbeResult
+from sundog.net._forwarding import IndirectPaths
 from sundog.unavailability import Unavailability
 from unit.daemon.reachability.test_cut_off_owner import SITES
 from unit.incident.test_lost_quorum import list_incidents
@@ -72,7 +71,7 @@ def test_loss_of_a_node_is_open_until_it_returns(tmp_path):
 
 
 def test_node_that_only_the_leader_cannot_hear_is_not_called_lost(tmp_path, monkeypatch):
-    monkeypatch.setattr(Feature, "FORWARDING", formats.NEWEST + 1)  # as beside 0.5.0; a forwarder avoids the incident
+    monkeypatch.setattr(IndirectPaths, "record_sending", lambda *_: None)  # a forwarder avoids the incident
 
     async def scene(cluster):
         await cluster.until(lambda: cluster.is_online("db", "n1"))

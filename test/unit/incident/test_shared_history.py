@@ -13,6 +13,7 @@ from sundog.core.cause.codes import Cause
 from sundog.core.ledger.ledger import Ledger, Member
 from sundog.core.ledger.maintenance import MaintenanceRecord, record_key
 from sundog.daemon._history import history_store
+from sundog.daemon._history.recent_outages import SETTLE_S
 from sundog.incident import history_merge
 from sundog.incident.downtime_statistics import read_outages
 from unit.components import make_history_store
@@ -97,6 +98,9 @@ def test_downtime_counts_from_the_last_good_result_whatever_the_clocks_show(clus
     assert (one["groups"][0]["away_s"], one["lasted_s"], one["began"] < one["ended"]) == (64.0, 64.0, True)
     assert one["headline"] == "health check db.query failed on n2; db failed over to n3"
     assert {round(cluster[name].moves()[-1]["away_s"], 1) for name in NAMES} == {64.0}
+    for _ in range(3):
+        cluster.now += SETTLE_S
+        cluster["n1"].looks("n1")
     assert cluster["n1"].told[-1][0] == "GROUP-BACK" and "64.0 s" in cluster["n1"].told[-1][2]
 
 

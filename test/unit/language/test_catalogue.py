@@ -15,7 +15,6 @@ from sundog.codes.remedies import find_remedy
 from sundog.core.cause import sentences
 from sundog.core.cause.codes import Cause
 from sundog.language import ENGLISH, LANGUAGES
-from sundog.language.matching import load_catalogue
 from sundog.language.po_files import CONTEXT_END, PoTranslations
 from sundog.language.translation import translate
 
@@ -33,7 +32,7 @@ def read_areas(language):
 
 def japanese_texts():
     entries = [entry for area in read_areas("ja").values() for entry in area.values()]
-    return [*(form for entry in entries for form in forms(entry.string)), *load_catalogue("ja").values()]
+    return [form for entry in entries for form in forms(entry.string)]
 
 
 @each_language

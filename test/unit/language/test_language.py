@@ -9,9 +9,9 @@ import pytest
 from message_sources import walk_commands
 
 from sundog.cli.main import run, sundog
+from sundog.incident.entry_messages import encode_entry
 from sundog.language import PSEUDO, choose_language
-from sundog.language.matching import translate_line
-from sundog.language.records import localise_entry, translate_record
+from sundog.messages import msg
 from sundog.terminal import formatting
 from sundog.terminal.wide_text import display_width, wrap_wide_text
 
@@ -35,12 +35,6 @@ def japanese(monkeypatch):
 )
 def test_the_locale_chooses_the_language(environment, encoding, code):
     assert choose_language(environment, encoding) == code
-
-
-def test_nested_reasons_are_translated_but_names_and_user_text_are_not():
-    assert translate_line("group down stops on up: an operator drained up: {why} down; unheard of", "ja") == (
-        "グループ down を up で停止します: オペレータが up を退避しました: {why} down; unheard of"
-    )
 
 
 @pytest.mark.translation
@@ -79,38 +73,14 @@ def test_no_line_begins_with_closing_punctuation_and_no_word_is_split():
         assert sum(line.count("--accept-loss") for line in lines) == 3
 
 
-def test_an_event_takes_its_cause_from_its_fields(japanese):
-    """The operator's words look like clauses of Sundog, and only the fields tell where they end."""
-    cause = {"code": "drained", "node": "n1", "detail": "patching; first start"}
-    text = "group web moves from n1 to n2: an operator drained n1: patching; first start; no failover: it is suspended"
-    assert localise_entry({"code": "MOVE", "text": text, "fields": {"cause": cause}}) == (
-        "グループ web を n1 から n2 へ移動します: オペレータが n1 を退避しました: patching; first start。"
-        "フェイルオーバしません: 一時停止中です"
-    )
-    assert localise_entry({"code": "NOTE", "text": "first start"}) == "first start"
-
-
-def test_a_cause_never_replaces_text_that_says_something_else():
-    cause = {"code": "failback", "node": "n1"}
-    assert translate_record("words of a later version", "ja", cause=cause) == "words of a later version"
-
-
-def test_the_output_of_a_command_stays_as_it_is():
-    assert translate_line("pool tank is not imported (output: permission denied)", "ja") == (
-        "プール tank はインポートされていません (出力: permission denied)"
-    )
-
-
 def test_the_journal_is_shown_in_japanese_and_its_json_stays_english(japanese, tmp_path, capsys):
-    text = "n1 has received no heartbeat from n2 on link lan0 for 3 s; another link still works"
+    text = msg("there is no heartbeat from {nodes}", nodes="n2")
     entry = {"time": "2026-01-01T00:00:00.000Z", "code": "LINK-LOST", "severity": "warning", "group": "", "node": "n2"}
-    (tmp_path / "journal").write_text(json.dumps({**entry, "text": text, "at": 1.0}) + "\n")
+    (tmp_path / "journal").write_text(encode_entry({**entry, "text": text, "at": 1.0}) + "\n")
     words = ["log", "--file", str(tmp_path / "journal")]
     assert run(words) == run([*words, "--json"]) == 0
     shown, as_json = capsys.readouterr().out.splitlines()
-    assert shown.endswith(
-        "インタコネクト lan0 で n2 からのハートビートを 3 秒間受信していません。他のインタコネクトは正常です"
-    )
+    assert "ハートビート" in shown and "heartbeat" not in shown
     assert json.loads(as_json)["text"] == text
 
 

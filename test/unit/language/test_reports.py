@@ -6,11 +6,7 @@ import pytest
 
 from sundog.cli.health import format_summary
 from sundog.health.problem_codes import CRITICAL, DEGRADED, OK, STOPPED
-from sundog.incident.render import render_report
-from sundog.language.matching import localise
-from sundog.language.records import localise_entry
 from sundog.terminal import formatting, status_overview
-from sundog.terminal._legacy_status import incomplete_drain_lines
 
 pytestmark = pytest.mark.translation
 
@@ -37,18 +33,7 @@ def test_the_first_line_of_health(health):
     assert english_in(format_summary({**STATUS, "health": health})) == []
 
 
-def test_the_links_and_an_incomplete_drain_in_the_status():
+def test_the_links_in_the_status():
     (row,) = formatting.node_rows(STATUS)
-    (drain,) = incomplete_drain_lines(STATUS)
     summary = status_overview.summarise_links(STATUS["nodes"]["N1"]["links"])
-    assert english_in(f"{row[3]} {summary} {localise(drain)}") == []
-
-
-@pytest.mark.parametrize(
-    "action",
-    ["move G1 N2", "move G1", "drain node N1", "suspend the cluster", "apply a configuration", "restart resource G1.R"],
-)
-def test_a_request_among_the_events_of_an_incident(action):
-    entry = {"time": "2026-01-01T00:00:00.000Z", "code": "ASKED", "text": f"U1 asks: {action}"}
-    incident = {"asked": True, "leaderless": "", "groups": [], "nodes": [], "cause": "", "todo": [], "entries": [entry]}
-    assert english_in(render_report(incident, localise, localise_entry)) == []
+    assert english_in(f"{row[3]} {summary}") == []

@@ -7,18 +7,11 @@ import zlib
 
 import pytest
 
-from sundog.config.load import validate
-from sundog.core.ledger import formats
-from sundog.core.ledger.ledger import Ledger
-from sundog.daemon.config.version_compatibility import check_readable_by_all_nodes
-from sundog.errors import ConfigProblem
 from sundog.kinds import Condition, State
 from sundog.monitor.parts import _tls_contexts
-from sundog.resource import parameters
 from unit.fake_servers import fake_server, http_response, sends_lines
 from unit.monitor import test_http_client, test_protocols
 from unit.monitor.real_servers import SERVERS, private_network
-from unit.two_nodes import TWO
 
 GOOD = Condition.ONLINE
 BAD = Condition.FAILED
@@ -233,18 +226,3 @@ def test_nfs_version_3_without_a_lock_manager_is_bad_only_where_one_is_required(
             assert_warns(ganesha.look(host=host, verified=True), GOOD, "lockd is not running")
         assert ganesha.look(lock_manager="required").condition is BAD
         assert ganesha.look(lock_manager="unused") == State(GOOD, "read and write on /export/files succeeded")
-
-
-@pytest.mark.parametrize(
-    ("keys", "named"),
-    [("ldap, tls: starttls", "tls: starttls"), ("nfs, version: 3, lock_manager: unused", "lock_manager")],
-)
-def test_a_new_key_is_refused_while_a_node_may_have_an_earlier_version(keys, named):
-    text = TWO + (
-        "groups: {db: {nodes: [n1, n2], resources: {server: {type: exec, start: /opt/db}}, "
-        "monitors: {it: {type: " + keys + "}}}}"
-    )
-    cluster = validate(text, name="c.yaml", types=parameters(), fetch=lambda name: "").cluster
-    with pytest.raises(ConfigProblem, match=f"groups.db.monitors.it.{named}: not every node"):
-        check_readable_by_all_nodes(cluster, Ledger(format=formats.SECOND))
-    check_readable_by_all_nodes(cluster, Ledger(format=formats.THIRD))

@@ -8,10 +8,7 @@ from hashlib import md5
 import pytest
 
 from sundog.config.load import parse, validate
-from sundog.core.ledger import formats
-from sundog.core.ledger.ledger import Ledger
-from sundog.daemon.config.version_compatibility import check_readable_by_all_nodes
-from sundog.errors import ConfigProblem, SundogError
+from sundog.errors import SundogError
 from sundog.kinds import MONITORS, Condition
 from sundog.method_args import build_params
 from sundog.monitor import ask
@@ -89,15 +86,6 @@ def test_an_oracle_error_names_the_listener_and_not_the_relay(look):
 def with_monitor(monitor):
     text = TWO + "groups: {db: {nodes: [n1, n2], resources: {server: {type: exec, start: /opt/db}}, monitors: {sql: "
     return parse(text + monitor + "}}}", name="cluster.yaml", types=parameters(), files={})
-
-
-@pytest.mark.parametrize("name", ["postgresql", "mysql"])
-def test_socket_key_is_refused_until_every_node_supports_it(name):
-    cluster = with_monitor(f"{{type: {name}, user: root, socket: /tmp/db}}")
-    with pytest.raises(ConfigProblem, match=r"groups\.db\.monitors\.sql\.socket"):
-        check_readable_by_all_nodes(cluster, Ledger(format=formats.SECOND))
-    check_readable_by_all_nodes(cluster, Ledger(format=formats.THIRD))
-    check_readable_by_all_nodes(with_monitor(f"{{type: {name}, user: root}}"), Ledger(format=formats.SECOND))
 
 
 def test_oracle_has_time_to_register_with_a_listener_that_starts_later():

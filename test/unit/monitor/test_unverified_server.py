@@ -6,7 +6,6 @@ from contextlib import contextmanager
 
 import pytest
 
-from sundog.config.monitor_fields import CertificatePolicy
 from sundog.kinds import MONITORS, Condition
 from sundog.method_args import build_params
 from sundog.monitor import ask
@@ -111,10 +110,6 @@ def test_missing_certificate_file_is_unknown_and_sends_nothing(look, certificate
     with recording_server(certificate.context, http_response(b"")) as (port, has_password):
         found = look("http", port, certificate=str(tmp_path / "absent.pem"))
     assert found.condition is Condition.UNKNOWN and "absent.pem" in found.warning and not has_password()
-
-
-def test_certificate_file_needs_format_6():
-    assert [CertificatePolicy.parse(text).since for text in ("trusted", "/etc/sundog/web.pem")] == [1, 6]
 
 
 @contextmanager

@@ -251,12 +251,6 @@ def test_two_hosts_of_one_name_stay_two_runs_behind_one_forwarder():
     assert len(receiver.replay_filter.live_runs(wire.first)) == 2
 
 
-def test_nothing_is_forwarded_in_the_format_of_version_0_5_0():
-    wire = Wire()
-    wire.lans[wire.first].ledger_format = formats.SIXTH
-    assert wire.send(ASK, 9) == [] and wire.carried == []
-
-
 def test_frames_are_forwarded_while_the_nodes_sign_with_different_keys_of_a_rotation():
     old, new = ClusterKey(KEY), ClusterKey(bytes(32))
     old.also = (bytes(new),)

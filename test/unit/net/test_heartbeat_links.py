@@ -383,7 +383,7 @@ def test_ipv6_frame_is_accepted_and_answered_at_its_source_address():
     asyncio.run(scene())
 
 
-@pytest.mark.parametrize(("ledger_format", "advertised", "has_id"), [(4, "4", True), (4, "3", False), (3, "4", False)])
+@pytest.mark.parametrize(("ledger_format", "advertised", "has_id"), [(8, "8", True), (8, "3", False), (3, "8", False)])
 def test_refusal_has_its_id_only_if_the_refused_node_can_read_it(cluster, ledger_format, advertised, has_id):
     async def scene() -> None:
         one = LinkEndpoint(cluster, "n1")

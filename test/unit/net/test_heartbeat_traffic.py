@@ -1,6 +1,7 @@
 """Counts the datagrams of a large cluster. The cores and links of all nodes run in this process on a virtual clock."""
 
 import asyncio
+from unittest import mock
 
 import pytest
 
@@ -13,6 +14,7 @@ from sundog.core.ledger import formats
 from sundog.core.messages.effects import Activate, Send, SendEmptyFrame, VoteState
 from sundog.core.messages.events import Activated, Adopted, Boot, Event, Tick
 from sundog.core.node import Node
+from sundog.net._forwarding import IndirectPaths
 from sundog.net.heartbeat_links import HeartbeatLinks
 
 _STEP_S = 0.01
@@ -34,9 +36,8 @@ class Socket:
 class Wire:
     """All nodes of a cluster, and the virtual time that they share."""
 
-    def __init__(self, cluster: Cluster, link_format: int = formats.NEWEST) -> None:
+    def __init__(self, cluster: Cluster) -> None:
         self.cluster = cluster
-        self.link_format = link_format
         self.now = 100.0
         self.loop = asyncio.new_event_loop()
         self.loop.time = lambda: self.now  # type: ignore[method-assign]
@@ -63,7 +64,7 @@ class Wire:
             lambda *events: self.happen(name, *events),
             lambda code, severity, text: None,
         )
-        lan.ledger_format = self.link_format
+        lan.ledger_format = formats.NEWEST
         for link, (own, _) in heartbeat_links.lan_endpoints(self.cluster, name).items():
             lan._sockets[link] = Socket(self, link, own)  # type: ignore[assignment]
         return lan
@@ -98,17 +99,15 @@ class Wire:
         lan._deliver(lan._receive(link, source, datagram))
 
 
-def start_cluster(count: int, link_format: int = formats.NEWEST) -> Wire:
-    wire = Wire(
-        parse(write_configuration(count), name="cluster.yaml", types=resource.parameters(), files={}), link_format
-    )
+def start_cluster(count: int) -> Wire:
+    wire = Wire(parse(write_configuration(count), name="cluster.yaml", types=resource.parameters(), files={}))
     wire.run(10)
     return wire
 
 
-def count_datagrams(count: int, seconds: float, link_format: int, dead: str | None = None) -> int:
+def count_datagrams(count: int, seconds: float, dead: str | None = None) -> int:
     """Return how many datagrams all nodes send in this time, which begins with the death of the node `dead`."""
-    wire = start_cluster(count, link_format)
+    wire = start_cluster(count)
     before = sum(wire.frames.values())
     if dead is not None:
         del wire.cores[dead]
@@ -120,13 +119,9 @@ def count_datagrams(count: int, seconds: float, link_format: int, dead: str | No
 def compare_traffic(count: int, seconds: float) -> dict[str, tuple[int, int]]:
     """Return the datagrams without and with forwarding, by the state of the cluster. n1 is its first leader."""
     states = {"healthy": None, "leader dead": "n1", "voter dead": "n2", "last node dead": f"n{count}"}
-    return {
-        state: (
-            count_datagrams(count, seconds, formats.SIXTH, dead),
-            count_datagrams(count, seconds, formats.NEWEST, dead),
-        )
-        for state, dead in states.items()
-    }
+    with mock.patch.object(IndirectPaths, "record_sending", lambda *_: None):
+        without = {state: count_datagrams(count, seconds, dead) for state, dead in states.items()}
+    return {state: (without[state], count_datagrams(count, seconds, dead)) for state, dead in states.items()}
 
 
 def test_four_nodes_exchange_heartbeats() -> None:

@@ -31,7 +31,7 @@ def send_heartbeat(reason):
     line = SerialLink("com1", dict.fromkeys(nodes, "unopened"))
     cluster = Cluster("shop", "", nodes, {"com1": line}, {}, Timing(1.0))
     links = HeartbeatLinks(mock.Mock(time=lambda: 0.0), cluster, "n1", (BOOT_ID, 1), KEY, mock.Mock(), mock.Mock())
-    links.ledger_format = formats.FOURTH
+    links.ledger_format = formats.OLDEST
     links.replay_filter.runs["n2"] = [PeerRun(BOOT_ID, 1, b"session2", 0.0)]
     with mock.patch.object(SerialLine, "send", return_value=True) as send:
         links.send("n2", Heartbeat(1, 1.5, 1, "host", (), {"web": reason}))

@@ -53,14 +53,14 @@ def test_earlier_formats_have_the_bytes_of_plain_text(version):
 
 
 def test_frames_carry_ids():
-    beat, told, refused = received = [unpack_body(pack_body(body, formats.FOURTH)) for body in frames_with(TEXT)]
+    beat, told, refused = received = [unpack_body(pack_body(body, formats.OLDEST)) for body in frames_with(TEXT)]
     assert received == frames_with(plain(TEXT))
     assert {translate(text, PSEUDO) for text in (beat.not_ready["g0"], told.text, refused.reason)} == {TRANSLATED}
 
 
 def test_stored_ledger_keeps_ids_although_an_equal_one_was_read_without():
     def store(text):
-        block = Block("n1", ledger=ledger_with(formats.FOURTH, text))
+        block = Block("n1", ledger=ledger_with(formats.OLDEST, text))
         return unpack(VoteState, pack(VoteState({"n1": block}))).blocks["n1"].ledger
 
     assert store(plain(TEXT)) == store(TEXT)
@@ -71,12 +71,12 @@ def test_stored_ledger_keeps_ids_although_an_equal_one_was_read_without():
 
 def test_ids_never_make_a_heartbeat_need_a_second_datagram():
     beat = heartbeat_with(with_large_id(codec.MAX_PAYLOAD_BYTES))
-    assert pack_body(beat, formats.FOURTH) == pack_body(heartbeat_with("no disk"))
+    assert pack_body(beat, formats.OLDEST) == pack_body(heartbeat_with("no disk"))
 
 
 def test_ledger_without_room_for_ids_is_stored_in_english():
-    ledger = ledger_with(formats.FOURTH, with_large_id(codec.MAX_BYTES_WITH_IDS))
-    assert pack(ledger) == pack(ledger_with(formats.FOURTH, "no disk"))
+    ledger = ledger_with(formats.OLDEST, with_large_id(codec.MAX_BYTES_WITH_IDS))
+    assert pack(ledger) == pack(ledger_with(formats.OLDEST, "no disk"))
     datagrams = len(fragments.split_body(bytes(codec.MAX_BYTES_WITH_IDS)))
     assert datagrams * 1200 < min(SLOT_BYTES, serial_link.MAX_MESSAGE_BYTES)
 

@@ -6,9 +6,6 @@ import pytest
 
 from sundog.config.diff import resources_to_stop
 from sundog.config.fields import Cidr
-from sundog.core.ledger.ledger import ONLINE, GroupEntry, Ledger
-from sundog.daemon.config.version_compatibility import check_live_keys
-from sundog.errors import ConfigProblem
 from sundog.resource import floating_ip
 from unit import scripted
 from unit.daemon.config_changes.test_node_checks import cluster
@@ -41,15 +38,6 @@ def configure(keys):
 def test_only_the_prefix_length_changes_without_a_restart(keys, restarts):
     stops = resources_to_stop(configure("192.0.2.100/24"), configure(keys), "web")
     assert stops == (["vip", "app"] if restarts else [])
-
-
-def test_prefix_of_a_running_address_changes_only_when_every_node_is_upgraded():
-    old, new = configure("192.0.2.100/24"), configure("192.0.2.100/32")
-    running = replace(Ledger(), groups={"web": GroupEntry(state=ONLINE, owner="n1")})
-    check_live_keys(new, replace(running, format=7), old)
-    check_live_keys(new, replace(Ledger(), format=6), old)
-    with pytest.raises(ConfigProblem):
-        check_live_keys(new, replace(running, format=6), old)
 
 
 def test_address_of_a_zone_changes_without_a_restart_too():

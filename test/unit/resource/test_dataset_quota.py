@@ -1,26 +1,21 @@
 """The quota of a dataset resource changes while it runs."""
 
-from dataclasses import replace
-
 import pytest
 
 from sundog.config.diff import resources_to_stop
 from sundog.config.fields import Size
 from sundog.core.ledger.ledger import Ledger
-from sundog.daemon.config.version_compatibility import check_live_keys
-from sundog.errors import ConfigProblem
+from sundog.daemon.config.change_validation import check_live_keys
 from sundog.resource import dataset
 from unit import scripted
 from unit.daemon.config_changes.test_node_checks import WITH_DATASET, cluster
 
 
-def test_quota_changes_without_a_restart_once_every_node_is_upgraded():
+def test_quota_changes_without_a_restart():
     old = cluster(WITH_DATASET)
     new = cluster(WITH_DATASET.replace("tank/orders", "tank/orders, quota: 1G"))
     assert not any(resources_to_stop(old, new, name) for name in old.groups)
-    check_live_keys(new, replace(Ledger(), format=6), old)
-    with pytest.raises(ConfigProblem):
-        check_live_keys(new, replace(Ledger(), format=5), old)
+    check_live_keys(new, Ledger(), old)
 
 
 @pytest.mark.parametrize(

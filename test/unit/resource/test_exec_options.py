@@ -14,9 +14,6 @@ import pytest
 from sundog.config import start_stop_timeouts
 from sundog.config.fields import AbsPath, Boolean, Command
 from sundog.config.load import validate
-from sundog.core.ledger import formats
-from sundog.core.ledger.ledger import Ledger
-from sundog.daemon.config.version_compatibility import check_readable_by_all_nodes
 from sundog.daemon.groups import progress
 from sundog.errors import ConfigProblem
 from sundog.kinds import Condition
@@ -243,12 +240,3 @@ def test_long_timeouts_extend_all_dependent_timeouts() -> None:
     assert start_stop_timeouts.ordered_restart_s(cluster, ["web"]) == 3 * 3600 + 2 * 120
     assert start_stop_timeouts.shutdown_s(cluster) == 300 + (7200 + 60) + (600 + 60)
     assert start_stop_timeouts.shutdown_s(examine_config("timeout: 1h", "protection: {shutdown: 2m}\n").cluster) == 120
-
-
-@pytest.mark.parametrize("keys", ["oneshot: true", "pidfile: /run/pid", "timeout: 10m", "stop_timeout: 1h"])
-def test_new_keys_wait_until_every_node_can_read_them(keys: str) -> None:
-    cluster = examine_config(keys).cluster
-    with pytest.raises(ConfigProblem, match=f"resources.app.{keys.partition(':')[0]}"):
-        check_readable_by_all_nodes(cluster, Ledger(format=formats.SECOND))
-    check_readable_by_all_nodes(cluster, Ledger(format=formats.THIRD))
-    check_readable_by_all_nodes(examine_config("timeout: 9m").cluster, Ledger(format=formats.SECOND))

@@ -8,9 +8,7 @@ import pytest
 from sundog._interfaces.resource_type import load_type_or_defaults
 from sundog.config.load import validate
 from sundog.console.builder.field_help import build_form_schema
-from sundog.daemon.config.version_compatibility import check_readable_by_all_nodes
 from sundog.drill import zone_copy
-from sundog.errors import ConfigProblem
 from sundog.kinds import Condition, Permit
 from sundog.resource import exec as exec_type
 from sundog.resource import parameters, platform_problems, service
@@ -58,14 +56,11 @@ def states(*names):
 
 
 @pytest.mark.parametrize("keys", [SERVICE, COMMAND])
-def test_resource_needs_its_zone_and_format_4_and_solaris(keys):
+def test_resource_needs_its_zone_and_solaris(keys):
     cluster = check(f"{keys}, zone: web2").cluster
     added = cluster.groups["web"].resources[-1]
     assert added.needs == ("two",)
     assert any("key zone" in problem.what for problem in platform_problems(added.type, added.params, "linux"))
-    check_readable_by_all_nodes(cluster, SimpleNamespace(format=4))
-    with pytest.raises(ConfigProblem, match="r0.zone"):
-        check_readable_by_all_nodes(cluster, SimpleNamespace(format=3))
 
 
 def test_each_zone_and_the_host_may_have_a_service_of_the_same_name():

@@ -1,4 +1,4 @@
-"""This tree is no worse than the last release, and the judge finds where one release was worse than another."""
+"""This tree is no worse than the last release, and passes two scenarios in which that release does badly."""
 
 from contextlib import ExitStack, closing
 from functools import cache
@@ -8,7 +8,7 @@ import pytest
 from source_tree import TOP, resolve_commit
 from unit.compatibility.releases import COMMITS
 from virtual.comparison.command import describe_verdict
-from virtual.comparison.differences import DOWNTIME, RESETS, Measure
+from virtual.comparison.differences import RESETS, Measure
 from virtual.comparison.drawing import draw_scenario
 from virtual.comparison.libraries import find_library
 from virtual.comparison.scenario import (
@@ -64,17 +64,16 @@ def test_tree_is_no_worse_than_the_last_release(open_library, seed):
     assert not verdict.has_failed, "\n".join(describe_verdict(verdict, release.name, "this tree"))
 
 
-@pytest.mark.parametrize(
-    ("scenario", "measure"),
-    [(SHORT_FAULT, Measure(RESETS)), (FAILING_STOP, Measure(DOWNTIME, "web"))],
-    ids=["reset after a short fault", "failing stop on an unplugged host"],
-)
-def test_judge_finds_what_0_7_0_does_worse_than_0_6_0_and_this_tree_does_not(open_library, scenario, measure):
-    release = open_library(COMMITS[7])
-    verdict = judge_scenario(scenario, release.play, open_library(COMMITS[8]).play, list_trades("0.6.0"))
-    assert measure in [difference.measure for difference in verdict.regressions]
-    verdict = judge_scenario(scenario, release.play, open_library().play, list_trades("0.6.0"))
-    assert not verdict.has_failed, "\n".join(describe_verdict(verdict, release.name, "this tree"))
+def test_short_fault_costs_no_host(open_library):
+    outcome = open_library().play(SHORT_FAULT)
+    assert not (outcome.error or outcome.resets or outcome.second_copies), outcome.describe()
+
+
+def test_group_with_a_failing_stop_leaves_an_unplugged_host_before_the_repair(open_library):
+    outcome = open_library().play(FAILING_STOP)
+    assert not (outcome.error or outcome.second_copies), outcome.describe()
+    assert 0 < outcome.measure_downtime_s("web") < 30, outcome.describe()
+    assert {reset.node for reset in outcome.resets} <= {"n1"}, outcome.describe()
 
 
 def test_clients_see_the_reset_and_the_lost_writes_of_an_owner_that_is_split_off(open_library):

@@ -6,8 +6,6 @@ from unittest.mock import patch
 import pytest
 
 from sundog.console.metrics import ScrapeCollector
-from sundog.core.ledger import formats
-from sundog.core.ledger._features import Feature
 from sundog.daemon import service_verdicts
 from sundog.incident._application_records import APPLICATION_RECORD
 from sundog.incident.checkpoint import Checkpoint
@@ -224,29 +222,6 @@ def test_methods_and_results_of_many_zones_share_their_assessments(tmp_path):
         assert not await find_violations([n1, n2], estate.interruptions)
 
     play(tmp_path, build_pool([f"z{number}" for number in range(40)]), scene, is_metered=True)
-
-
-def test_applications_get_no_records_until_all_nodes_can_read_them(tmp_path, monkeypatch):
-    async def scene(estate):
-        n1, n2 = estate.cluster.machines
-        estate.break_resource("hosting.media", NO_START)
-        await sleep(30)
-        applications = (await n2.status())["groups"]["hosting"]["applications"]
-        assert [item["state"] for item in applications.values()] == ["serving", "failed"]
-        assert not count_records(n1) and not any("has_applications" in item for item in read_history(n1.paths.var))
-        (incident,) = await list_incidents(n2)
-
-        monkeypatch.setattr(Feature, "APPLICATION_RECORDS", formats.NEWEST)
-        await sleep(20)
-        estate.repair("hosting.media")
-        await estate.cluster.until(estate.all_serve, 90)
-        await sleep(80)
-        assert [(item["id"], bool(item["ended"])) for item in await list_incidents(n2)] == [(incident["id"], True)]
-        figures = (await n2.ask(op="availability"))["groups"][0]["applications"]
-        assert figures["db"]["unplanned_s"] == 0 and figures["media"]["unplanned_s"] >= 20
-
-    monkeypatch.setattr(Feature, "APPLICATION_RECORDS", formats.NEWEST + 1)
-    play(tmp_path, build_pool(["db", "media"]), scene, is_metered=True)
 
 
 def test_stop_on_request_ends_the_outage_and_the_incident_of_a_broken_zone(tmp_path):

@@ -8,8 +8,6 @@ from unittest.mock import patch
 import pytest
 
 from sundog.core.group.readiness import ERROR, FAILS_EVERYWHERE, SWITCHOVER, WARNING, Finding
-from sundog.core.ledger import formats
-from sundog.core.ledger._features import Feature
 from sundog.core.ledger._node_readiness import decode_readiness, encode_start_facts, limit_start_causes
 from sundog.core.ledger._start_facts import StartFacts
 from sundog.errors import SundogError
@@ -117,17 +115,6 @@ def test_drain_that_accepts_an_outage_pauses_after_an_aborted_stop(tmp_path):
         assert estate.cluster.is_online("hosting", "n1")
         assert [method for method, _ in estate.cluster["n1"].resource("hosting", "wiki").runs].count("stop") == 1
 
-    play(tmp_path, scene)
-
-
-def test_option_accepts_the_outage_of_a_restart_while_versions_are_mixed(tmp_path, monkeypatch):
-    async def scene(estate):
-        estate.plant("n1", *SHOP)
-        serving = estate.list_serving()
-        await estate.run("group restart hosting --accept-outage")
-        await estate.cluster.until(lambda: serving - estate.list_serving() == {SHOP}, 20)
-
-    monkeypatch.setattr(Feature, "START_FACTS", formats.NEWEST + 1)
     play(tmp_path, scene)
 
 
@@ -413,9 +400,9 @@ def test_finding_that_does_not_doom_a_zone_is_no_consent_to_its_loss_in_a_patch_
     play(tmp_path, scene)
 
 
-@pytest.mark.parametrize("update_s, is_mixed", [(140, False), (1, True)], ids=["slow update", "mixed versions"])
-def test_patch_run_moves_no_zone_back_that_its_attach_has_updated(tmp_path, monkeypatch, update_s, is_mixed):
+def test_patch_run_moves_no_zone_back_that_its_attach_has_updated(tmp_path):
     """The older host learns of the update only when the zone runs."""
+    update_s = 140
 
     async def scene(estate):
         cluster = estate.cluster
@@ -432,8 +419,6 @@ def test_patch_run_moves_no_zone_back_that_its_attach_has_updated(tmp_path, monk
         await patching
         assert estate.find_owner("hosting") == "n2" and ("hosting", "wiki") in estate.list_serving()
 
-    if is_mixed:
-        monkeypatch.setattr(Feature, "START_FACTS", formats.NEWEST + 1)
     play(tmp_path, scene)
 
 

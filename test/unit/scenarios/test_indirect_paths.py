@@ -4,8 +4,6 @@ import asyncio
 
 import pytest
 
-from sundog.core.ledger import formats
-from sundog.core.ledger._features import Feature
 from virtual.availability.partitions import DISK_NAME, LASTING_S, run_room
 
 pytestmark = pytest.mark.slow
@@ -115,16 +113,6 @@ def test_health_warns_of_a_reset_only_if_the_forwarder_is_the_last_path(tmp_path
         assert ("can reset a host" in problem["remedy"]) == (not has_quorum) == is_reset == (disk != "working")
 
     run_room(tmp_path, 3, scene, has_disk=disk != "none")
-
-
-def test_nothing_is_forwarded_before_every_node_can(tmp_path, monkeypatch):
-    async def scene(room):
-        room.cluster.partition(["n1"], ["n3"])
-        await room.cluster.until(lambda: room.cluster["n3"].resets, 15)
-        assert not any(link.startswith("via:") for link in room.cluster["n1"].run.node.last_heard_by_link("n3"))
-
-    monkeypatch.setattr(Feature, "FORWARDING", formats.NEWEST + 1)
-    run_room(tmp_path, 3, scene)
 
 
 def test_preview_of_a_change_names_the_node_that_the_leader_chooses(tmp_path):

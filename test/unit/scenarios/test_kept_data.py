@@ -7,7 +7,6 @@ from functools import partial
 import pytest
 
 from sundog.core.group.readiness import FAILS_EVERYWHERE, WARNING, Finding
-from sundog.core.ledger._features import Feature
 from sundog.errors import SundogError
 from sundog.replication.duties import KeptDataset, TimelineEnd
 from unit.daemon.replication.test_drills import program as program
@@ -170,15 +169,5 @@ def test_a_drill_of_kept_data_leaves_no_result_and_gives_way_to_a_restore(tmp_pa
         await cluster.until(lambda: program.runs[-1][1].endswith(f"--kept {KEPT.name} --hold"))
         await cluster.restore("--node", "n3", "--yes")
         assert (await held).json()["code"] == "drill-aborted"
-
-    play(tmp_path, scene)
-
-
-@pytest.mark.parametrize("may_downgrade", [False, True])
-def test_permit_says_whether_an_earlier_release_may_yet_get_the_copy(tmp_path, monkeypatch, may_downgrade):
-    monkeypatch.setattr(Feature, "LOCAL_SNAPSHOTS", Feature.LOCAL_SNAPSHOTS + 1000 * may_downgrade)
-
-    async def scene(cluster):
-        assert cluster["n1"].resource("db", "app").permit.replica["may_downgrade"] is may_downgrade
 
     play(tmp_path, scene)

@@ -4,7 +4,6 @@ import json
 
 import pytest
 
-from sundog.config.size_limits import EARLIER_FILE_BYTES
 from virtual.site import NET, VirtualSite, scenario
 
 pytestmark = pytest.mark.slow
@@ -41,7 +40,7 @@ def apply_padded(site, size):
 @scenario
 def test_every_node_boots_with_whatever_node_add_has_accepted(tmp_path):
     site = VirtualSite(tmp_path, NODES, more=FENCE, timeout_s=5).boot()
-    apply_padded(site, EARLIER_FILE_BYTES - 10)
+    apply_padded(site, 256 << 10)
     wait_until_active(site, sundog(site, "n1", ADD)["version"], *NODES)
     standby = "n2" if site.owner("n1") == "n3" else "n3"
     site.lab.kill(standby)

@@ -6,7 +6,7 @@ import re
 import pytest
 
 from sundog.incident.render import format_duration
-from sundog.language.matching import translate_line
+from sundog.language.translation import translate
 from sundog.monitord.health_state import BAD, GOOD, ProbeResult
 from unit.scenarios.test_apply_rollback import CHANGED, MONITOR, NODES, SERVER, Operator
 from unit.untranslated import also_in_japanese
@@ -52,13 +52,13 @@ def test_the_timeline_and_the_list_show_the_whole_downtime_of_a_quick_reboot(tmp
     assert move["why"] == "n2 has rebooted" and move["away_s"] > 8
     assert sum(phase["took_s"] for phase in move["phases"]) == pytest.approx(move["away_s"], abs=0.5)
     if checks_japanese:
-        assert not translate_line(move["phases"][0]["text"], "ja").isascii()
+        assert not translate(move["phases"][0]["text"], "ja").isascii()
     head, row = read_report(site, "incident list").splitlines()
     assert head.split() == ["ID", "BEGAN", "LASTED", "WHAT", "CAUSE"]
     what = row[head.index("WHAT") : head.index("CAUSE")].strip()
     assert what.endswith(f"; downtime {format_duration(round(move['away_s'], 1))}")
     if checks_japanese:
-        assert "downtime" not in translate_line(what, "ja")
+        assert "downtime" not in translate(what, "ja")
 
 
 @scenario

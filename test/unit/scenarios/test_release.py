@@ -7,8 +7,6 @@ from functools import partial
 
 import pytest
 
-from sundog.core.ledger import formats
-from sundog.core.ledger._features import Feature
 from sundog.daemon._readiness import standby_readiness
 from sundog.daemon.config_changes import apply
 from sundog.errors import SundogError
@@ -186,21 +184,7 @@ def test_release_whose_owner_reboots_is_no_success(tmp_path, monkeypatch):
 
 
 @scenario
-def test_nothing_is_released_or_stopped_while_versions_are_mixed(tmp_path, monkeypatch):
-    ann = Operator(tmp_path)
-    ann.applies(FILES)
-    monkeypatch.setattr(Feature, "RESOURCE_RELEASES", formats.NEWEST + 1)
-    assert "upgrade" in ann.types("group remove files --keep-running --yes")["error"]
-    assert "upgrade" in ann.types("rollback --yes")["error"]
-    with pytest.raises(SundogError, match="earlier version"):
-        ann.site.control("n2").ask(op="release", resources=["files.data"], sender="n3", version=2, digest="0")
-    ann.sees_online("n2")
-    assert ann.stopped() == []
-
-
-@pytest.mark.parametrize("are_versions_mixed", [False, True])
-@scenario
-def test_automatic_rollback_never_stops_what_its_change_adopted(tmp_path, monkeypatch, are_versions_mixed):
+def test_automatic_rollback_never_stops_what_its_change_adopted(tmp_path, monkeypatch):
     async def find_unhealthy(verification, *arguments):
         await asyncio.sleep(3)
         return results.pop() if results else {}
@@ -208,11 +192,9 @@ def test_automatic_rollback_never_stops_what_its_change_adopted(tmp_path, monkey
     ann = Operator(tmp_path)
     results = [{"tcp": "it has failed"}]
     monkeypatch.setattr(apply.Verification, "wait_for_result", find_unhealthy)
-    if are_versions_mixed:
-        monkeypatch.setattr(Feature, "RESOURCE_RELEASES", formats.NEWEST + 1)
     reply = ann.site.control("n3").ask(op="apply", source=ann.text + FILES)
-    assert ("not_rolled_back" in reply) == are_versions_mixed
-    assert ann.stopped() == ([] if are_versions_mixed else ["ip"])
+    assert "not_rolled_back" not in reply
+    assert ann.stopped() == ["ip"]
 
 
 @scenario

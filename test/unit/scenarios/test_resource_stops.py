@@ -5,8 +5,6 @@ from asyncio import Event, gather, sleep
 import pytest
 
 from sundog import resource
-from sundog.core.ledger import formats
-from sundog.core.ledger._features import Feature
 from sundog.monitord.health_state import BAD, GOOD, ProbeResult
 from sundog.units import STOPPED, UnitStatus
 from virtual import threads
@@ -448,25 +446,6 @@ def test_suspended_zone_that_was_halted_boots_only_when_its_suspension_ends(tmp_
         cluster.invariants.kept_off.clear()
         await run(n2, "resource resume mail")
         await cluster.until(lambda: list_active(n2) == ALL, 10)
-
-    play(tmp_path, scene)
-
-
-def test_stop_is_refused_while_versions_are_mixed(tmp_path, monkeypatch):
-    monkeypatch.setattr(Feature, "RESOURCE_STOPS", formats.NEWEST + 1)
-
-    async def scene(cluster, n1, n2):
-        await run(n2, "resource stop mail --yes", 1)
-        n1.smf.stop([n1.smf.find_unit("web", "relay")])
-        await sleep(5)
-        assert (list_active(n1), list_records(cluster)) == (ALL, [])
-
-        await run(n2, "resource suspend relay --for 1h --reason test")
-        n1.smf.stop([n1.smf.find_unit("web", "relay")])
-        await sleep(5)
-        assert "relay" not in list_active(n1)
-        await run(n2, "resource start relay")
-        assert list_active(n1) == ALL
 
     play(tmp_path, scene)
 

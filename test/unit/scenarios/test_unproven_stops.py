@@ -9,8 +9,6 @@ from sundog import resource
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.lead._unproven_stops import repeat_proven_stop
-from sundog.core.ledger import formats
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import STOPPING, GroupEntry
 from sundog.core.messages.frames import GroupReport
 from sundog.core.placement.state_transitions import apply_report
@@ -363,17 +361,9 @@ def test_operator_can_choose_the_reset(play):
     play(scene, describe(keys=", on_unproven_stop: reset"))
 
 
-def test_host_is_still_reset_while_versions_are_mixed():
-    entry = GroupEntry(STOPPING, "n1", epoch=1)
-    report = GroupReport("web", 1, "stop-failed", stored_finding=Cause(codes.STOP_UNPROVEN), unproven=("app",))
-    for number, code in (formats.SEVENTH, codes.STOP_FAILED_RESET), (formats.EIGHTH, codes.STOP_UNPROVEN):
-        awaits_proofs = supports(number, Feature.UNPROVEN_STOPS)
-        assert apply_report(entry, report.reduced(number), True, True, awaits_proofs).cause.code == code
-
-
 def test_confirmation_that_overtakes_the_report_of_the_stop_resets_no_host():
     confirmed = GroupReport("web", 1, "stop-failed", stored_finding=Cause(codes.STOP_UNPROVEN), unproven=())
-    entry = apply_report(GroupEntry(STOPPING, "n1", epoch=1), confirmed, current=True, resets=True, awaits_proofs=True)
+    entry = apply_report(GroupEntry(STOPPING, "n1", epoch=1), confirmed, current=True, resets=True)
     assert entry.cause.code == codes.STOP_UNPROVEN and repeat_proven_stop(entry).state == STOPPING
 
 

@@ -3,9 +3,6 @@
 from virtual.comparison.scenario import BOTH, DISK, PUBLIC, TIMEOUT_S, WATCHING_KINDS, Scenario, Trouble
 
 _ROUTER = "router"
-#: The limit of the manual for one exchange, which is a write, a flush and three more reads than there are nodes.
-_EXCHANGE_S = TIMEOUT_S / 40
-_FURTHER_REQUESTS = 5
 
 
 def is_isolated(scenario: Scenario, node: str, at_s: float) -> bool:
@@ -15,13 +12,6 @@ def is_isolated(scenario: Scenario, node: str, at_s: float) -> bool:
     watching = {name for group in scenario.groups if group.kind in WATCHING_KINDS for name in group.nodes}
     answered = {name for name in watching if _can_converse(troubles, name, _ROUTER, PUBLIC)}
     return not (node in answered or in_quorum <= watching - answered)
-
-
-def is_outside_with_poor_disk(scenario: Scenario, node: str, at_s: float) -> bool:
-    """Return whether others have a quorum on their links, and the disk is no good link between them and the node."""
-    troubles = _list_troubles(scenario, at_s)
-    in_quorum = _find_other_side(scenario, troubles, node)
-    return bool(in_quorum) and not all(_has_good_disk(scenario, troubles, name) for name in (node, *in_quorum))
 
 
 def list_network_losses(scenario: Scenario, node: str) -> list[Trouble]:
@@ -54,13 +44,6 @@ def _is_vote_set_aside(scenario: Scenario, troubles: list[Trouble], node: str) -
         len(_find_side(scenario, troubles, name)) == 1 and _find_other_side(scenario, earlier_troubles, name)
         for name in earlier
     )
-
-
-def _has_good_disk(scenario: Scenario, troubles: list[Trouble], node: str) -> bool:
-    path = next(path for path in scenario.paths if path.node == node)
-    is_failing = any(trouble.kind in ("fail_device", "hang_device") and node in trouble.nodes for trouble in troubles)
-    is_slow = path.delay_s * (len(scenario.nodes) + _FURTHER_REQUESTS) > _EXCHANGE_S
-    return not (is_failing or is_slow or path.error_rate)
 
 
 def _find_side(scenario: Scenario, troubles: list[Trouble], node: str) -> set[str]:

@@ -3,16 +3,13 @@
 import gc
 import pickle
 import sys
-from importlib import import_module
 
-from virtual.comparison.legacy import adapt_harness
+from virtual.comparison.play import play_scenario
 
 
 def main() -> None:
     replies = sys.stdout.buffer
     sys.stdout = sys.stderr
-    adapt_harness()
-    play_scenario = import_module("virtual.comparison.play").play_scenario
     gc.freeze()
     while sys.stdin.buffer.peek(1):
         pickle.dump(play_scenario(*pickle.load(sys.stdin.buffer)), replies)

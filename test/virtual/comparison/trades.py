@@ -9,7 +9,7 @@ from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
 from virtual.comparison.differences import DOWNTIME, Difference
-from virtual.comparison.isolation import is_isolated, is_outside_with_poor_disk, list_network_losses
+from virtual.comparison.isolation import is_isolated, list_network_losses
 from virtual.comparison.outcome import POLL_S, Outage, Outcome, Reset
 from virtual.comparison.scenario import (
     REPLICATED,
@@ -25,8 +25,6 @@ from virtual.comparison.scenario import (
 _GRACE_S = 3 * TIMEOUT_S
 #: The part of `max_loss` that the last lease and the margin before it need.
 _LEASE_SHARE_S = 1.5 * TIMEOUT_S
-#: How long a command waits for a member's check of strays.
-_COMMAND_CHECK_S = 8.0
 #: A group is retried within this time of its repair.
 _RETRY_S = 45.0
 #: A host counts as cut off this long after it has lost its link, or the answers of its router.
@@ -83,29 +81,6 @@ def _measure_grace_s(scenario: Scenario, outage: Outage, candidate: Outcome) -> 
     return min(max(isolated_s - (2 if stops_in_time else 1) * TIMEOUT_S, 0.0), grace_s)
 
 
-def _has_used_grace(scenario: Scenario, node: str, at_s: float) -> bool:
-    """Return whether the node gets no lease at this time, although other nodes have a quorum on their links."""
-    if is_outside_with_poor_disk(scenario, node, at_s):
-        return True
-    grace_s = _find_grace_s(scenario, node)
-    return all(is_isolated(scenario, node, earlier_s) for earlier_s in _list_seconds(at_s - grace_s, at_s))
-
-
-def _ends_isolation(scenario: Scenario, reset: Reset) -> bool:
-    """The node had used its grace while its last lease ran out."""
-    return _has_used_grace(scenario, reset.node, reset.at_s - TIMEOUT_S / 2)
-
-
-def _measure_command_wait_s(scenario: Scenario, outage: Outage, candidate: Outcome) -> float:
-    """The operator starts a group while a node that has used its grace is still a member, and does not answer."""
-    is_start = any(
-        trouble.kind == "take_offline" and trouble.group == outage.group and abs(trouble.until_s - outage.at_s) < 1.0
-        for trouble in scenario.troubles
-    )
-    is_waiting = is_start and any(_has_used_grace(scenario, node, outage.at_s) for node in scenario.nodes)
-    return _COMMAND_CHECK_S if is_waiting else 0.0
-
-
 def _list_unproven_stops(scenario: Scenario) -> list[Trouble]:
     """Return the troubles after which an application cannot start, and its stop fails because nothing runs."""
     return [
@@ -126,18 +101,6 @@ def _list_host_faults_s(scenario: Scenario, broken: Trouble, node: str) -> list[
         if known_s < min(loss.until_s, broken.until_s + _RETRY_S):
             faults_s.append(known_s)
     return faults_s
-
-
-def _measure_unproven_s(scenario: Scenario, outage: Outage, candidate: Outcome) -> float:
-    """The stop of the group's application is unproven, and its host is not known to be cut off."""
-    wait_s = 0.0
-    for broken in _list_unproven_stops(scenario):
-        if broken.group == outage.group:
-            has_standby = not set(scenario.find_group(broken.group).nodes) <= set(broken.nodes)
-            faults_s = _list_host_faults_s(scenario, broken, outage.node) if has_standby else []
-            until_s = min([outage.until_s, broken.until_s + _RETRY_S, *faults_s])
-            wait_s += max(until_s - max(outage.at_s, broken.at_s), 0.0)
-    return wait_s
 
 
 def _ends_unproven_stop(scenario: Scenario, reset: Reset) -> bool:
@@ -164,22 +127,6 @@ TRADES = (
         "The group cannot serve there, and could otherwise not leave until an operator confirms the stop.",
         ("0.7.0",),
         _ends_unproven_stop,
-    ),
-    Trade(
-        "an unproven stop waits",
-        "A stop command that has failed does not prove that a mount or an address is gone, and a reset would take the "
-        "host's other groups down. The group stays on a healthy host until a repair, or an operator's confirmation.",
-        ("0.6.0",),
-        measure_its_wait_s=_measure_unproven_s,
-    ),
-    Trade(
-        "a node that stays without a network is reset",
-        "A stop through the disk may hang, and a group that watches no network would never leave. The price is one "
-        "reset after the grace. A node without heartbeat links pays it sooner if the disk fails it, because it gets "
-        "no long lease, or if a replica would otherwise exceed max_loss.",
-        ("0.6.0",),
-        _ends_isolation,
-        _measure_command_wait_s,
     ),
 )
 

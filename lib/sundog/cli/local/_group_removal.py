@@ -58,7 +58,7 @@ def remove_group(session: Session, removal: Removal, dry_run: bool, yes: bool, c
     }
     change = config_change.request_preview(session, **request, check=False)
     session.facts["diff"] = change
-    _check_preview(change, kept)
+    _check_preview(change)
     session.report(_announce(change, group, removal, names, kept))
     for text in _describe_consequences(group, names) if removal.keep_running else ():
         session.warn(msg("warning: {text}", text=text))
@@ -211,14 +211,9 @@ def _select_monitors(old: Cluster, group: Group, names: Sequence[str]) -> list[s
     return selected
 
 
-def _check_preview(change: ConfigurationDiff, kept: Sequence[str]) -> None:
+def _check_preview(change: ConfigurationDiff) -> None:
     if change["refusal"]:
         raise Failed(change["refusal"])
-    if kept and "kept_running" not in change:
-        raise Failed(
-            msg("nothing was applied: this node's coordinator runs an earlier version, which would stop the group"),
-            msg("upgrade the other nodes first"),
-        )
 
 
 def _describe_consequences(group: Group, names: Sequence[str]) -> list[str]:

@@ -7,12 +7,10 @@ from typing import TYPE_CHECKING
 
 from sundog import runtime
 from sundog.cli.parts import accept_loss_option, cause_codes, maintenance
-from sundog.cli.parts.cause_codes import has_older_leader
 from sundog.cli.parts.command_context import Failed, Session, TimedOut
 from sundog.cli.parts.dry_run import show_previews, warn_of_unverified_monitors
 from sundog.cli.parts.group_patterns import is_pattern, match_groups
 from sundog.cli.parts.group_request_outcome import is_change
-from sundog.control._legacy_replies import code_of
 from sundog.control.client import Refused
 from sundog.messages import join, msg, msg_in
 from sundog.procedures._zone_names import list_zones
@@ -26,21 +24,16 @@ if TYPE_CHECKING:
 
 
 def send_request(session: Session, request: str, group: str, node: str, anyway: bool) -> str:
-    """Send the request to the leader, and return the text of its reply.
-
-    A leader of an earlier version always forces a stop, and has no separate request for that. It gets the plain one.
-    """
+    """Send the request to the leader, and return the text of its reply."""
     try:
         return session.control.request(f"{request}-anyway" if anyway else request, group, node, **session.consent)
     except Refused as refused:
-        if code_of(refused) == cause_codes.IN_MAINTENANCE:
+        if refused.code == cause_codes.IN_MAINTENANCE:
             remedy = maintenance.resume_remedy(session.control.status(), [group], node)
             raise Refused(
                 refused.what, remedy or refused.remedy, code=cause_codes.IN_MAINTENANCE, fields=refused.fields
             ) from refused
-        if not anyway or not has_older_leader(refused, group):
-            raise
-    return session.control.request(request, group, node)
+        raise
 
 
 def run_for_patterns(
@@ -167,7 +160,7 @@ def submit_request(session: Session, goal: GroupGoal, anyway: bool) -> GoalOutco
     try:
         text = send_request(session, goal.request, goal.group, goal.node, anyway)
     except Refused as refused:
-        return GoalOutcome(False, refused.what, refused.remedy, code_of(refused))
+        return GoalOutcome(False, refused.what, refused.remedy, refused.code)
     session.record_change(is_change(goal, anyway))
     return GoalOutcome(True, text)
 

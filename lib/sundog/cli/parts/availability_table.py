@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from sundog.incident.render import format_duration
-from sundog.language.records import localise_reason
+from sundog.language.translation import translate
 from sundog.messages import join, msg
 from sundog.terminal import formatting
 
@@ -30,7 +30,7 @@ def render_availability(groups: Sequence[GroupAvailability], is_utc: bool = Fals
             "{group} cannot run on {node}: {reason}",
             group=group["group"],
             node=node,
-            reason=localise_reason(reason, None),
+            reason=translate(reason),
         )
         for group in groups
         if group["standbys"]

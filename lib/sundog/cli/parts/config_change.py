@@ -17,7 +17,6 @@ from sundog.cli.parts.dry_run import format_estimate
 from sundog.config.install import DIRECTORY
 from sundog.config.load import parse, read_referenced_file, validate, validate_file
 from sundog.config.model import Cluster
-from sundog.config.size_limits import require_coordinator_accepts
 from sundog.config.validation_errors import RISK, ConfigError, Problem
 from sundog.control._change_effects import describe_effects
 from sundog.control.audit_user_name import current_user_label
@@ -150,7 +149,7 @@ def format_change(change: ConfigurationDiff) -> str:
     ]
     lines = [formatting.table(("GROUP", "ACTION", "NODE", "TAKES", "WHY"), rows)] if rows else []
     lines += [f"{impact['group']}: " + _partial_restart(impact) for impact in change["groups"] if impact.get("keeps")]
-    if change.get("next_boot"):  # an earlier coordinator lacks the field
+    if change.get("next_boot"):
         offer = msg("with --next-boot, these zones keep running and change at their next boot: {zones}")
         lines.append(offer.format(zones=", ".join(change["next_boot"])))
     lists = (
@@ -265,7 +264,6 @@ def submit_change(session: Session, **request: Any) -> ApplyReply:
     request.update(session.consent)
     if not request.get("comment"):
         request.pop("comment", None)
-    require_coordinator_accepts(request.get("source", ""), request.get("files", {}), session.control.quorum)
     for _ in polling.attempts(_NODE_REMOVAL_TIMEOUT_S, _POLL_S):
         try:
             answer: ApplyReply = session.ask(_APPLY_TIMEOUT_S, by=current_user_label(), **request)
@@ -390,12 +388,3 @@ def next_boot_option(handler: Callable[..., Any]) -> Callable[..., Any]:
         is_flag=True,
         help="Keep zones running whose files change. The changes take effect when the cluster next starts each zone.",
     )(handler)
-
-
-def require_next_boot_support(change: ConfigurationDiff) -> None:
-    """Raise Failed if the preview is from an earlier coordinator, which would ignore the option and restart zones."""
-    if "next_boot" not in change:
-        raise Failed(
-            msg("--next-boot is not available: the coordinator runs an earlier version"),
-            msg("complete the upgrade on every node first"),
-        )

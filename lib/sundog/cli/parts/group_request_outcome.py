@@ -2,12 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 from sundog.procedures.group_outcome import GroupGoal, is_restarting
-
-if TYPE_CHECKING:
-    pass
 
 
 def is_change(goal: GroupGoal, anyway: bool = False) -> bool:

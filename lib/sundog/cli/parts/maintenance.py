@@ -10,13 +10,11 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import click
 
 from sundog import runtime
-from sundog.cli.parts.cause_codes import has_older_leader
 from sundog.cli.parts.command_context import Failed, Session, TimedOut, json_option, pass_session
 from sundog.cli.parts.dry_run import warn_of_unverified_monitors
 from sundog.cli.parts.durations import parse_seconds, timeout_extension_s
 from sundog.cli.parts.progress import Progress
 from sundog.control.audit_user_name import current_user_label
-from sundog.control.client import Refused
 from sundog.control.maintenance_scope import is_about
 from sundog.errors import SundogError
 from sundog.messages import join, msg
@@ -140,15 +138,7 @@ def send_request(session: Session, request: str, **params: Any) -> str:
 
 
 def _ask_leader(session: Session, request: str, **params: Any) -> GroupRequestReply:
-    try:
-        return session.control.ask(op="maintain", request=request, by=current_user_label(), **params)
-    except Refused as refused:
-        if not has_older_leader(refused, params.get("group", "")):
-            raise
-        raise Failed(
-            msg("the leader runs an earlier version of Sundog, which does not support this command"),
-            msg("upgrade all nodes first"),
-        ) from refused
+    return session.control.ask(op="maintain", request=request, by=current_user_label(), **params)
 
 
 def drain(session: Session, node: str, reason: str, for_s: int, timeout: float | None) -> None:

@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING
 
 import click
 
-from sundog import platforms, polling, runtime
+from sundog import polling, runtime
 from sundog.cli.parts.cause_codes import require_supported
-from sundog.cli.parts.command_context import Failed, Session, TimedOut
+from sundog.cli.parts.command_context import Session, TimedOut
 from sundog.core.ledger.timeouts import MAX_MULTIPLIER
 from sundog.messages import msg
 
@@ -22,14 +22,8 @@ _RENEWED_AFTER = 0.3  # fraction of `timing.timeout`, in which every node sends 
 
 
 def timeouts_of(status: ClusterStatus) -> ActiveTimeouts:
-    """Return the timeouts in the status. Raises Failed if the coordinator is too old to report them, and Refused
-    if the cluster has no timeouts of Sundog.
-    """
+    """Return the timeouts in the status. Raises Refused if the cluster has no timeouts of Sundog."""
     require_supported(status, "stretch")
-    if "timeouts" not in status:
-        commands = platforms.current().commands
-        restart = commands.restart(commands.short_daemon_name("coordinator"))
-        raise Failed(msg("the coordinator that runs here is of an earlier version"), restart)
     return status["timeouts"]
 
 

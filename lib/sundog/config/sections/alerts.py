@@ -14,7 +14,6 @@ class AlertCondition(Word):
 
     kind = msg("an alert condition")
     allowed = ("moved", "down", "well", "host-lost", "no-host", "warning", "degraded", "unknown")
-    values_since = {"degraded": 3, "unknown": 3}
 
 
 class PingInterval(Duration):
@@ -29,7 +28,7 @@ class PingInterval(Duration):
 KEYS: Mapping[str, Key] = {
     "when": Key(ListOf(Scalar(AlertCondition), least=1)),
     "groups": Key(ListOf(Scalar(Name), least=1)),
-    "ping": Key(Scalar(PingInterval), since=3),
+    "ping": Key(Scalar(PingInterval)),
 }
 
 

@@ -17,7 +17,7 @@ NodeDevice = tuple[str, str]
 
 KEYS: Mapping[str, Key] = {
     "device": Key(Scalar(RawPartition)),
-    "devices": Key(Named(Scalar(RawPartition), least=1), since=2),
+    "devices": Key(Named(Scalar(RawPartition), least=1)),
 }
 
 

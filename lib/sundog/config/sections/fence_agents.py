@@ -7,7 +7,7 @@ The tables are derived from the agents' sources (github.com/ClusterLabs/fence-ag
 from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
 
-from sundog.config.fields import AbsPath, Field, Name, Word, strangers
+from sundog.config.fields import AbsPath, Field, Word, strangers
 from sundog.config.schema_shapes import Key, Named, ParsedSection, ProblemCollector, Scalar, closest_match
 from sundog.config.validation_errors import RISK, WARNING
 from sundog.messages import msg
@@ -228,10 +228,6 @@ class OptionName(Field):
     @classmethod
     def objection(cls, text: str) -> str:
         return strangers(text, "_-.") or ("" if text else msg("it is empty"))
-
-    @property
-    def since(self) -> int:
-        return 2 if Name.objection(self) else 1
 
 
 class Trust(Word):

@@ -61,11 +61,7 @@ def common_keys(kind: str) -> dict[str, Key]:
     if load_fence_type_or_defaults(kind).BLOCKS_DISK_ACCESS:
         return keys
     keys["after"] = Key(Scalar(After))
-    return (
-        keys
-        if load_fence_type_or_defaults(kind).IS_HYPERVISOR
-        else {**keys, "early_failover": Key(Scalar(Boolean), since=3)}
-    )
+    return keys if load_fence_type_or_defaults(kind).IS_HYPERVISOR else {**keys, "early_failover": Key(Scalar(Boolean))}
 
 
 def check(top: ParsedSection, report: ProblemCollector) -> None:

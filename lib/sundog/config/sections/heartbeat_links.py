@@ -48,7 +48,7 @@ LINK = Typed(
         "lan": Section(
             {
                 "type": Key(Scalar(Name), required=True),
-                "network": Key(ScalarOrList(Network, list_since=4), required=True),
+                "network": Key(ScalarOrList(Network), required=True),
                 "port": Key(Integer(1, 65535)),
             }
         ),
@@ -62,7 +62,7 @@ LINK = Typed(
             }
         ),
         "disk": Section(
-            {"type": Key(Scalar(Name), required=True), **disk_paths.KEYS, "site": Key(Scalar(sites.SiteName), since=4)}
+            {"type": Key(Scalar(Name), required=True), **disk_paths.KEYS, "site": Key(Scalar(sites.SiteName))}
         ),
     }
 )

@@ -56,10 +56,6 @@ class ShutdownTimeout(Duration):
     least_s = 10
     most_s = LONGEST_SHUTDOWN_S
 
-    @property
-    def since(self) -> int:
-        return 3 if self.seconds > 29 * 60 else 1
-
 
 class WatchdogTimeout(Duration):
     """The watchdog's timeout. IPMI 2.0 (27.6) stores it as 16 bits in units of 100 ms."""

@@ -67,10 +67,6 @@ class Failback(Field):
             return msg("it is not known")
         return DailyWindow.objection(text)
 
-    @property
-    def since(self) -> int:
-        return 2 if FAILBACK_WINDOW.fullmatch(self) else 1
-
 
 class DailyWindow(Field):
     kind = msg("a daily time window")
@@ -111,31 +107,28 @@ class StartMode(Word):
 AMOUNTS = Named(Scalar(Amount))
 KEYS = {
     "nodes": Key(
-        ListOrWord(Scalar(Name), 1, "any", word_since=2),
+        ListOrWord(Scalar(Name), 1, "any"),
         True,
         msg("the nodes that may run the group, in order of preference; or any"),
     ),
     "manual_nodes": Key(
-        ListOf(Scalar(Name)), False, msg("those of its nodes that take the group over only on request"), since=4
+        ListOf(Scalar(Name)), False, msg("those of its nodes that take the group over only on request")
     ),
     "place": Key(
         Scalar(PlacementPolicy),
         False,
         msg("how the group's node is chosen"),
         msg("order; spread with nodes: any"),
-        since=2,
     ),
-    "uses": Key(AMOUNTS, False, msg("how much of a node's capacity the group uses"), msg("nothing"), since=2),
+    "uses": Key(AMOUNTS, False, msg("how much of a node's capacity the group uses"), msg("nothing")),
     "priority": Key(
-        Integer(0, 1000), False, msg("groups with a higher priority run first when not all groups fit"), "0", since=2
+        Integer(0, 1000), False, msg("groups with a higher priority run first when not all groups fit"), "0"
     ),
-    "together": Key(ListOf(Scalar(Name)), False, msg("affinity: groups that run on the same node"), since=2),
-    "apart": Key(ListOf(Scalar(Name)), False, msg("anti-affinity: groups that never run on the same node"), since=2),
-    "after": Key(
-        ListOf(Scalar(Name)), False, msg("ordering: groups that start before this group and stop after it"), since=2
-    ),
+    "together": Key(ListOf(Scalar(Name)), False, msg("affinity: groups that run on the same node")),
+    "apart": Key(ListOf(Scalar(Name)), False, msg("anti-affinity: groups that never run on the same node")),
+    "after": Key(ListOf(Scalar(Name)), False, msg("ordering: groups that start before this group and stop after it")),
     "failback": Key(Scalar(Failback), False, msg("when the group returns to a preferred node"), "manual"),
-    "start": Key(Scalar(StartMode), False, msg("whether the group starts automatically"), "automatic", since=2),
+    "start": Key(Scalar(StartMode), False, msg("whether the group starts automatically"), "automatic"),
 }
 
 

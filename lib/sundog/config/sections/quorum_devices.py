@@ -75,14 +75,14 @@ class ZnodePath(AbsPath):
 QUORUM_DEVICE = Typed(
     {
         "disk": Section(
-            {"type": Key(Scalar(Name), required=True), **disk_paths.KEYS, "site": Key(Scalar(sites.SiteName), since=4)}
+            {"type": Key(Scalar(Name), required=True), **disk_paths.KEYS, "site": Key(Scalar(sites.SiteName))}
         ),
         "witness": Section(
             {
                 "type": Key(Scalar(Name), required=True),
                 "address": Key(Scalar(Address), required=True),
                 "port": Key(Integer(1, 65535)),
-                "site": Key(Scalar(sites.SiteName), since=4),
+                "site": Key(Scalar(sites.SiteName)),
             }
         ),
     }
@@ -98,7 +98,6 @@ ZOOKEEPER = Section(
                 Section({"certificate": Key(Scalar(AbsPath), required=True), "client": Key(Scalar(AbsPath))}),
                 word_since=9,
             ),
-            since=2,
         ),
     }
 )

@@ -80,33 +80,29 @@ class RecoveryScript(AbsPath):
             return ScriptFile.objection(text)
         return super().objection(text) or (msg("it must not have arguments") if len(text.split()) > 1 else "")
 
-    @property
-    def since(self) -> int:
-        return 3 if is_script(self) else 1
-
 
 STEPS: Mapping[str, Key] = {
-    "restarts": Key(Integer(0, MAX_RESTARTS), since=2),
-    "restart_window": Key(Scalar(Duration), since=2),
-    "moves": Key(Integer(0, MAX_FAILOVERS), since=2),
-    "final": Key(Scalar(FinalAction), since=2),
-    "script": Key(Scalar(RecoveryScript), since=2),
-    "script_before": Key(ListOf(Scalar(RecoveryStep)), since=3),
-    "script_environment": Key(Scalar(ScriptEnvironment), since=3),
+    "restarts": Key(Integer(0, MAX_RESTARTS)),
+    "restart_window": Key(Scalar(Duration)),
+    "moves": Key(Integer(0, MAX_FAILOVERS)),
+    "final": Key(Scalar(FinalAction)),
+    "script": Key(Scalar(RecoveryScript)),
+    "script_before": Key(ListOf(Scalar(RecoveryStep))),
+    "script_environment": Key(Scalar(ScriptEnvironment)),
 }
 RECOVERY = Section(STEPS)
-MONITOR_RECOVERY = Section({**STEPS, "restart_scope": Key(Scalar(RestartScope), since=4)})
+MONITOR_RECOVERY = Section({**STEPS, "restart_scope": Key(Scalar(RestartScope))})
 #: The keys that a resource's `watch` and a monitor have in common.
 CHECK_KEYS: Mapping[str, Key] = {
     "every": Key(Scalar(CheckInterval)),
     "within": Key(Scalar(CheckTimeout)),
-    "tries": Key(Integer(1, MAX_TRIES, since_above=((20, 4),))),
-    "retry_every": Key(Scalar(CheckInterval), since=4),
-    "on_timeout": Key(Scalar(TimeoutAction), since=4),
+    "tries": Key(Integer(1, MAX_TRIES)),
+    "retry_every": Key(Scalar(CheckInterval)),
+    "on_timeout": Key(Scalar(TimeoutAction)),
 }
 WATCH: Shape = Switch(
     Section(
-        {**CHECK_KEYS, "tries": Key(Integer(1, MAX_TRIES), since=4), "standby": Key(OnOff(), since=3)},
+        {**CHECK_KEYS, "tries": Key(Integer(1, MAX_TRIES)), "standby": Key(OnOff())},
         {"interval": "every", "period": "every", "timeout": "within"},
     )
 )

@@ -16,7 +16,6 @@ class ReplicaTerms(TypedDict):
     received: Annotated[list[list[int]], "Pairs of a timeline and the highest txg that a standby has received on it."]
     restore: NotRequired[Annotated[list[int], "The GUID of the kept dataset to serve, and its new timeline; or empty."]]
     position: Annotated[list[int], "A timeline and a txg that this copy has had; empty if none is known."]
-    may_downgrade: NotRequired[Annotated[bool, "True if a node of 0.5.0 or earlier may yet get this copy."]]
 
 
 class PermitReply(Reply):
@@ -78,7 +77,6 @@ class CheckSurroundings(TypedDict):
     is_only_server: Annotated[bool, "No other resource of the group could serve clients."]
     follows_script: Annotated[bool, "The server needs an `exec`, `ocf` or `service` resource."]
     has_foreign_scripts: Annotated[bool, "Another group has such a resource."]
-    may_record: Annotated[bool, "The ledger's format allows a record of the server's paths."]
 
 
 class ResourceCheckSpec(CheckSpec):

@@ -55,7 +55,6 @@ class AlertdReport(TypedDict):
 class AlertReceiptsReply(Reply):
     """The alerts that nodes have sent."""
 
-    receipts: Annotated[dict[str, Plain], "By node and incident, the contents of the node's file of receipts."]
     reports: Annotated[dict[str, AlertdReport], "The state of alertd, by node."]
 
 

@@ -78,7 +78,7 @@ OFFLINE_REQUESTED = "offline-requested"
 RESTART_REQUESTED = "restart-requested"  # node: if set, it applies a configuration, which may remove the group
 MOVE_REQUESTED = "move-requested"  # node: the target
 MOVED = "moved"  # node: the source
-MOVED_BY_HAND = "moved-by-hand"  # node: a resource that has failed on the owner is active there; format 7
+MOVED_BY_HAND = "moved-by-hand"  # node: a resource that has failed on the owner is active there
 STOP_RETRIED = "stop-retried"
 CLUSTER_STOPPED = "cluster-stopped"
 CLUSTER_STARTED = "cluster-started"
@@ -96,14 +96,14 @@ FAILED = "failed"  # the start failed, or the service manager gave up
 # Recovery and stops.
 NO_FAILOVER = "no-failover"  # detail: the reason why an unhealthy group stays on its node
 RECOVERED = "recovered"
-UNVERIFIED = "unverified"  # resource, monitor, detail: the last failure; its checks neither fail nor pass; format 5
+UNVERIFIED = "unverified"  # resource, monitor, detail: the last failure; its checks neither fail nor pass
 RETRIED = "retried"  # the group is started again after it failed on all its nodes
 STOP_ABORTED = "stop-aborted"  # detail: the blocking processes; or node, detail: its replica is behind
 STOP_FAILED = "stop-failed"  # node, detail
 STOP_FAILED_RESET = "stop-failed-reset"  # node, detail: as STOP_FAILED, and the node resets itself
-STOP_UNPROVEN = "stop-unproven"  # node, detail: as STOP_FAILED, but only an exit status is missing; format 8
-STOP_PROVEN = "stop-proven"  # node: the stop goes on after STOP_UNPROVEN; format 8
-RESTARTED_IN_PLACE = "restarted-in-place"  # node: the group cannot leave it after STOP_UNPROVEN; format 8
+STOP_UNPROVEN = "stop-unproven"  # node, detail: as STOP_FAILED, but only an exit status is missing
+STOP_PROVEN = "stop-proven"  # node: the stop goes on after STOP_UNPROVEN
+RESTARTED_IN_PLACE = "restarted-in-place"  # node: the group cannot leave it after STOP_UNPROVEN
 STOPPED_LATE = "stopped-late"  # node: a stop that had failed has completed
 
 # Loss of the owner. All have node, except SPLIT_BRAIN.
@@ -141,8 +141,6 @@ CANNOT_PLACE = "cannot-place"
 OUTAGE_FORESEEN = "outage-foreseen"  # a serving application would not start again
 WRONG_STATE = "wrong-state"
 NO_LEADER = "no-leader"
-#: The codes of a refusal that has no specific code. Earlier versions use only these.
-ANY_REFUSAL = ("", "refused", "not-permitted")
 
 #: The group has no history: it is new, or was added to the configuration again.
 NEVER_STARTED = frozenset({NONE, REMOVED})

@@ -1,14 +1,13 @@
-"""Converts causes to and from the sentences that formats 1 and 2 store.
+"""Reads causes from the sentences that formats 1 and 2 have stored.
 
-Before format 3 a ledger, a report and a journal entry had only a sentence, and nodes of those versions decide by its
-wording. So these templates are a wire format and must never change. To reword what people see, edit sentences.py.
+Before format 3 a ledger and a journal entry had only a sentence. A group that has not changed since keeps its sentence
+in a ledger of any format. So these templates must never change. To reword what people see, edit sentences.py.
 
-Parsing is anchored at the start of the text, where no operator or command can write. When we encode, phrases that an
-earlier version searches for anywhere in a reason are defused in the detail.
+Parsing is anchored at the start of the text, where no operator or command can write.
 """
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from dataclasses import replace
 from functools import cache, lru_cache
 from re import Pattern
@@ -16,7 +15,6 @@ from re import Pattern
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause, Causes
 
-_UNVERIFIED = "it has found nothing good since it was configured"
 _FINAL = "its final action"
 _NOT_THERE = " is not among its nodes any more"
 
@@ -81,8 +79,6 @@ _MONITOR = re.compile(f"monitor ({_NAME}): ")
 _STAYS = "; stays: "
 _UNHEALTHY = re.compile(rf"ill on ([^\s:;,]+): (.*?){_STAYS}(.*)", re.DOTALL)
 _DIVERTED = "; it cannot start on "
-#: Phrases that change the meaning of a reason wherever they stand in it.
-_PHRASES = (_STAYS, _DIVERTED, f"; it is stopped, {_FINAL}", f"; the host is reset, {_FINAL}")
 _FIELDS = {
     "node": r"(?P<node>[^\s:;,]+)",
     "group": r"(?P<group>[^\s:;,]+)",
@@ -93,40 +89,9 @@ _FIELDS = {
 _MOST_CAUSES = 4
 
 
-def text_of(causes: Causes) -> str:
-    """Encode the causes of a group for a ledger of format 1 or 2."""
-    return "; ".join(_encoded(cause) for cause in causes)
-
-
-def _encoded(cause: Cause) -> str:
-    detail = cause.detail if cause.code == codes.OTHER else _defused(cause.detail)
-    template = ENCODING.get(cause.code, "{detail}")
-    return template.format(
-        node=cause.node,
-        group=cause.group,
-        detail=detail,
-        note=f": {detail}" if detail else "",
-        finding=_finding_text(cause.resource, cause.monitor, detail),
-    )
-
-
-def _defused(detail: str) -> str:
-    for phrase in _PHRASES:
-        detail = detail.replace(phrase, f",{phrase[1:]}")
-    return f"{detail}." if detail.endswith((_FINAL, _NOT_THERE)) else detail
-
-
-def _finding_text(resource: str, monitor: str, detail: str) -> str:
-    if monitor:
-        detail = f"monitor {monitor}: {detail}"
-    elif _MONITOR.match(detail) or (not resource and _RESOURCE.match(detail)):
-        detail = detail.replace(": ", " - ", 1)  # it would be read as the name of a monitor or a resource
-    return f"{resource}: {detail}" if resource else detail
-
-
 @lru_cache(maxsize=2048)
 def causes_of(text: str, online_on: str | None = None) -> Causes:
-    """Derive the causes from the reason of a group in an earlier ledger, status or journal. There is at least one.
+    """Derive the causes from the reason of a group in an earlier ledger or journal. There is at least one.
 
     `online_on` is the node where the group is online, "" if it is not online, and None if the caller does not know.
     A group can only be unhealthy where it is online, so elsewhere "; stays: " is part of a probe's output.
@@ -189,11 +154,6 @@ def finding_of(text: str) -> Cause:
     return finding
 
 
-def is_unverified(row: Mapping[str, object]) -> bool:
-    """Is this row of the status that of a new monitor without a good result? Earlier versions have only the warning."""
-    return bool(row.get("unverified")) or str(row.get("warning", "")).startswith(_UNVERIFIED)
-
-
 _CHECK_ENTRY = re.compile(r"(?P<resource>\S+) of group \S+ [^:]*(?:: (?P<found>.*))?", re.DOTALL)
 _UNHEALTHY_ENTRY = re.compile(r"group \S+ is (ill on .*)", re.DOTALL)
 _LEFT_ENTRY = re.compile(r"(\S+) has left the cluster: its coordinator was ended")
@@ -233,25 +193,3 @@ def silence_of_entry(text: str) -> float:
     """Return how long the node had been silent, from a NODE-DOWN entry of the leader's journal."""
     silence = _SILENCE.search(text)
     return float(silence[1]) if silence else 0.0
-
-
-#: Refusals of a leader or coordinator that gave no code, by a pattern that their text begins with.
-_REFUSALS = (
-    (codes.UNKNOWN_OP, r"(\S+: )?unknown op"),
-    (codes.UNKNOWN_REQUEST, r"\S+ is no request"),
-    (codes.UNKNOWN_GROUP, r"there is no group"),
-    (codes.IN_MAINTENANCE, r"group \S+ .*it is (suspended|drained)"),
-)
-
-
-def refusal_code(code: str, text: str) -> str:
-    """Return the code of a refusal. It is derived from the text if `code` is one that stands for any refusal."""
-    if code not in codes.ANY_REFUSAL:
-        return code
-    return next((found for found, pattern in _REFUSALS if re.match(pattern, text)), code)
-
-
-def warnings_about(group: str, warnings: Iterable[str]) -> list[str]:
-    """Return what an earlier version's check of a configuration has found about one group."""
-    prefix = f"group {group}: "
-    return [text.removeprefix(prefix) for text in warnings if text.startswith(prefix)]

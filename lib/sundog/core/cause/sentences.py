@@ -8,7 +8,6 @@ from sundog.messages import join, msg
 
 #: Code -> template. {finding} is "RESOURCE: monitor MONITOR: DETAIL" without the empty parts, and {note} is ": DETAIL"
 #: or nothing. {check} is "monitor MONITOR of resource RESOURCE: DETAIL" if the cause has both names, else {finding}.
-#: A ledger of format 1 or 2 stores the wording of legacy.py instead.
 TEMPLATES: Mapping[str, str] = {
     codes.NONE: "",
     codes.OTHER: msg("{detail}"),

@@ -17,7 +17,6 @@ from dataclasses import replace
 from sundog.config.diff import ConfigDiff
 from sundog.config.model import Cluster, Group
 from sundog.core.cause.state_words import describe_check_remedy
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry, Ledger
 from sundog.core.member.membership import LastHeartbeat
 from sundog.core.placement import state_transitions
@@ -42,12 +41,7 @@ def live_groups(change: ConfigDiff, new: Cluster, ledger: Ledger) -> dict[str, t
     """Return the groups that stay online during a change, each with the exclusive resources that it holds
     afterwards.
     """
-    partial = [
-        name
-        for name in change.partial
-        if supports(ledger.format, Feature.LIVE_RESOURCE_REMOVAL)
-        and ledger.groups.get(name, NEW_ENTRY).owner in new.groups[name].nodes
-    ]
+    partial = [name for name in change.partial if ledger.groups.get(name, NEW_ENTRY).owner in new.groups[name].nodes]
     live = [name for name in (*change.extended, *partial) if _keeps_replica(new.groups[name], ledger)]
     return changeable_online({name: new.groups[name].holds for name in live}, ledger)
 
@@ -64,16 +58,9 @@ def changeable_online(wanted: Mapping[str, tuple[str, ...]], ledger: Ledger) -> 
     The ledger must not list an added resource under another group, because only an offline group inherits a resource's
     GUID and the right to import it by force.
     """
-    if not supports(ledger.format, Feature.LIVE_RESOURCE_ADDITION):
-        return {}
     held = {key for entry in ledger.groups.values() for key in entry.exclusive_resources}
     online = {name: set(entry.exclusive_resources) for name, entry in ledger.groups.items() if entry.state == ONLINE}
-    may_release = supports(ledger.format, Feature.LIVE_RESOURCE_REMOVAL)
-    return {
-        name: holds
-        for name, holds in wanted.items()
-        if name in online and held & set(holds) <= online[name] and (may_release or online[name] <= set(holds))
-    }
+    return {name: holds for name, holds in wanted.items() if name in online and held & set(holds) <= online[name]}
 
 
 def reserve_added(groups: Mapping[str, tuple[str, ...]], ledger: Ledger) -> Ledger:

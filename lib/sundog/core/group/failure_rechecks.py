@@ -4,7 +4,6 @@ from collections.abc import Mapping
 
 from sundog.config.model import Group, Resource
 from sundog.core.ledger import failure_causes
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.failure_causes import Recheck
 from sundog.core.ledger.ledger import OFFLINE, Failure, Ledger
 from sundog.core.recovery.local import transitive_dependencies
@@ -15,8 +14,6 @@ def failures_to_recheck(ledger: Ledger, node: str) -> dict[str, Failure]:
 
     The group must have left the node.
     """
-    if not supports(ledger.format, Feature.EXPLAINED_FAILURES):
-        return {}
     return {
         name: failure
         for name, entry in ledger.groups.items()

@@ -22,8 +22,8 @@ from sundog.core.cause.truncation import truncate_details
 from sundog.core.group import _agent_journal, dependencies, permits, pool_device_records
 from sundog.core.group.readiness import limit_hints
 from sundog.core.group.service_verdict import FAILED, SERVING
-from sundog.core.ledger import failure_causes, lease
-from sundog.core.ledger._features import Feature, is_newest, supports
+from sundog.core.ledger import failure_causes, formats, lease
+from sundog.core.ledger._features import is_newest
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry, Ledger
 from sundog.core.ledger.maintenance import find_suspension, suspended_parts
 from sundog.core.messages.effects import (
@@ -55,7 +55,7 @@ from sundog.core.messages.service_assessment import ServiceAssessment
 from sundog.core.placement import state_transitions
 from sundog.core.recovery import _applications, _host_losses
 from sundog.core.recovery.local import WAIT, LocalRecovery
-from sundog.kinds import BOOT_PREFIX, RESET
+from sundog.kinds import BOOT_PREFIX
 from sundog.messages import msg
 from sundog.records import dataclass
 
@@ -258,7 +258,7 @@ class GroupAgent:
             self._add_failed_checks(report, ledger.groups.get(report.group, NEW_ENTRY)) for report in reports
         )
         if not is_newest(ledger.format):
-            reports = tuple(report.reduced(ledger.format) for report in reports)
+            reports = tuple(formats.reduce_to_format(report, ledger.format) for report in reports)
         return tuple(
             report
             if not report.identities or _has_new_identities(ledger.groups.get(report.group), report.identities)
@@ -366,21 +366,16 @@ class GroupAgent:
         self._set_record(group, replace(self.local[group], is_partly_started=False))
         return [_agent_journal.group_online(group, self.name)]
 
-    def handle_group_failed(self, now: float, event: GroupFailed, ledger: Ledger) -> list[Effect]:
+    def handle_group_failed(self, now: float, event: GroupFailed) -> list[Effect]:
         """Record that the service manager has given up on a resource.
 
-        From format 2 on, every leader understands a report of an unhealthy group, so an online group stays up until a
-        better node is found. Otherwise the group is stopped at once.
+        An online group stays up until a better node is found. Any other group is stopped at once.
         """
         record = self.local.get(event.group)
         if record is None or record.state not in _RUNNING_STATES:
             return []
         finding = Cause(codes.RESOURCE_FAILED, resource=event.resource, detail=event.reason)
-        if (
-            record.state in ("online", STOP_ABORTED)
-            and supports(ledger.format, Feature.UNHEALTHY_REPORTS)
-            and self._has_resource(event.group, event.resource)
-        ):
+        if record.state in ("online", STOP_ABORTED) and self._has_resource(event.group, event.resource):
             self._recovery.record_unit_failure(now, event)
             online = [] if event.at_start else self._finish_start(event.group)
             return [*online, _agent_journal.resource_unhealthy(event.group, self.name, finding)]
@@ -511,8 +506,7 @@ class GroupAgent:
         if may_restart and failing_dependency is not None and not failing_dependency.allows_restarts:
             may_restart = False
             # An earlier report has no cause, and would start a failover.
-            if supports(ledger.format, Feature.EXPLAINED_FAILURES):
-                self._recovery.report_failures(group)
+            self._recovery.report_failures(group)
         decision = self._recovery.decide(
             now,
             configured,
@@ -522,8 +516,6 @@ class GroupAgent:
             keeps_pools=any(map(self._is_using_replica, configured.pool_users)),
             is_explained=failing_dependency is not None,
         )
-        # Earlier versions would treat a request for a reset as a failure that a stop can resolve.
-        withhold = decision.action == RESET and not supports(ledger.format, Feature.HOST_RESETS)
         subject = decision.finding.resource
         cause = ""
         if subject in host_faults:
@@ -533,14 +525,13 @@ class GroupAgent:
         outage, has_served = self._recovery.assess_outage(now, configured, decision)
         updated = replace(
             record,
-            finding=NO_CAUSE if withhold else decision.finding,
-            action="" if withhold else decision.action,
+            finding=decision.finding,
+            action=decision.action,
             cause=cause,
             outage=outage,
             has_served=has_served,
         )
         if moved is not None and (is_moved_critical or not subject):
-            # WAIT keeps an earlier leader from a failover or a final action.
             updated = replace(updated, finding=moved, action=WAIT, cause=failure_causes.COPY_ELSEWHERE, outage="")
         if updated != record:
             self._set_record(group, updated)
@@ -662,16 +653,13 @@ class GroupAgent:
             return []
         self._reconciled = (ledger, self.reports, may_start, lags)
         effects: list[Effect] = []
-        may_call_off = may_start and supports(ledger.format, Feature.CALLED_OFF_FAILOVERS)
         for group in {**self.local, **ledger.groups}:
             entry = ledger.groups.get(group, NEW_ENTRY)
             if entry.owner == self.name or group in self.local:
-                effects += self._reconcile_group(group, entry, may_start, lags, may_call_off)
+                effects += self._reconcile_group(group, entry, may_start, lags)
         return effects
 
-    def _reconcile_group(
-        self, group: str, entry: GroupEntry, may_start: bool, lags: bool, may_call_off: bool
-    ) -> list[Effect]:
+    def _reconcile_group(self, group: str, entry: GroupEntry, may_start: bool, lags: bool) -> list[Effect]:
         record = self.local.get(group)
         if not entry.is_assigned_to(self.name, self.boot_id):
             return self._reconcile_unassigned(group, record, may_start)
@@ -692,7 +680,7 @@ class GroupAgent:
             return []
         if entry.state == STOPPING and entry.stops_by_reset and record.state in _RUNNING_STATES:
             return self.self_fence(entry.reason) if may_start else []
-        if entry.state == STOPPING and may_call_off and self._has_host_fault_ended(group, entry, record):
+        if entry.state == STOPPING and may_start and self._has_host_fault_ended(group, entry, record):
             return self.abort_held_stop(group, "", msg("the fault of its host has ended, so it needs no failover"))
         if entry.state == STOPPING:
             # A new coordinator does not know why a stop has failed, and so whether that justifies a reset.

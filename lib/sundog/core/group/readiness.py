@@ -35,7 +35,6 @@ LINK_DOWN = "link-down"
 NO_TIE_BREAKER = "no-tie-breaker"
 NOT_CHECKED = "not-checked"
 SECRET_OUTDATED = "secret-outdated"
-UNSPECIFIED = "unspecified"
 USER_REQUIRED = "user-required"
 ZONE_EDITED = "zone-edited"
 ZONE_OUTDATED = "zone-outdated"
@@ -147,11 +146,3 @@ def not_checked(reason: str, remedy: str = "") -> Finding:
 def read_finding(plain: Mapping[str, Any]) -> Finding:
     """Reverse `Finding._asdict`. Fields of later versions are ignored."""
     return Finding(**{field: str(plain[field]) for field in Finding._fields if field in plain})
-
-
-def read_sentence(sentence: str, severity: str = ERROR, resources: Iterable[str] = ()) -> Finding:
-    """Convert a problem from a node of 0.3.0 or earlier, which sends "RESOURCE: TEXT" for those of `resources`."""
-    name, _, text = sentence.partition(": ")
-    if name in resources:
-        return Finding(UNSPECIFIED, name, severity, text)
-    return Finding(UNSPECIFIED, "", severity, sentence)

@@ -41,7 +41,7 @@ class Verdict(NamedTuple):
     state: str
     cause: Cause
     epoch: int
-    resource_states: Mapping[str, str] = {}  # as in ServiceAssessment; empty in the verdict of 0.4.0
+    resource_states: Mapping[str, str] = {}  # as in ServiceAssessment
     proof: int = 0  # while the service is proven: the serial number of the owner's last record of it
     applications: Mapping[str, "Verdict"] = {}  # the same for each application, if the group has several
     critical: Optional["Verdict"] = None  # the same for the critical resources, unless those are the whole group

@@ -13,7 +13,6 @@ from sundog.core.cause.truncation import truncate_reason
 from sundog.core.lead import cluster_stop
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.ledger import failure_causes
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger._host_loss import ALONE, IDLE_HOST, PAUSED, UNRESTRAINED, HostLoss
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, STOP_FAILED, STOPPING, Failure, GroupEntry, Ledger
 from sundog.core.member import join
@@ -29,13 +28,13 @@ _TRIAL_S = 600.0
 def release_groups(draft: PlanDraft, owned: Mapping[str, GroupEntry], cause: Cause) -> None:
     """Take these groups from a boot that has ended, and record the loss for those that may have caused it."""
     ledger = draft.ledger
-    losses = _blame_groups(owned, ledger) if supports(ledger.format, Feature.HOST_LOSSES) else {}
+    losses = _blame_groups(owned, ledger)
     is_explained = any(loss.by_stop or loss.by_panic for loss in losses.values())
     for name, entry in owned.items():
         released = state_transitions.release_from_owner(entry, cause)
         if name in losses:
             released = replace(released, host_loss=losses[name])
-        elif entry.state == ONLINE and not is_explained and supports(ledger.format, Feature.HOST_PANICS):
+        elif entry.state == ONLINE and not is_explained:
             released = replace(released, lost_hosts=tuple(sorted({*entry.lost_hosts, entry.owner or ""})))
         draft.put(name, released)
     # Other groups may have been suspected of an earlier loss together with these. They were not on this host, so they

@@ -12,11 +12,9 @@ from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.ledger import state_change_causes
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import GroupEntry, Stray
 from sundog.core.placement import constraints, state_transitions
 from sundog.core.recovery import _applications
-from sundog.core.recovery.retries import transitive_dependencies
 
 
 def follow_copy(
@@ -31,7 +29,7 @@ def follow_copy(
         entry.probation or group.name in draft.stop_aborted or view.in_use_backoff.is_waiting(view.now, group.name)
     )
     objection: str | None = str(copy)
-    if is_due and entry.strays == (copy,) and _can_replace(group, finding.resource, copy, draft.ledger.format):
+    if is_due and entry.strays == (copy,) and _can_replace(group, finding.resource, copy):
         without_strays = draft.ledger.with_group(group.name, replace(entry, strays=()))
         # A critical resource is down until the group follows, so a finding about another must not hold it back.
         conditions = constraints.assume_consent(constraints.assume_switchover(nodes))
@@ -41,12 +39,10 @@ def follow_copy(
     return entry.with_causes(*state_change_causes.unhealthy_causes(entry.owner or "", finding, objection))
 
 
-def _can_replace(group: Group, name: str, copy: Stray, ledger_format: int) -> bool:
+def _can_replace(group: Group, name: str, copy: Stray) -> bool:
     """Return whether the copy is worth a switchover. A replica's copy that was opened by hand lacks the newest data."""
-    resource = group.find_resource(name)
-    if resource is None or not copy.adoptable or name not in copy.resources:
+    if group.find_resource(name) is None or not copy.adoptable or name not in copy.resources:
         return False
     if group.replica is not None and group.replica.resource in copy.resources:
         return False
-    has_needs = transitive_dependencies(group, resource).issubset(copy.resources)
-    return (has_needs or supports(ledger_format, Feature.EARLY_COPIES)) and _applications.is_critical(group, name)
+    return _applications.is_critical(group, name)

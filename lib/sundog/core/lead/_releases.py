@@ -27,13 +27,6 @@ from sundog.errors import ConfigProblem
 from sundog.messages import msg
 
 
-def refuse_mixed_versions() -> ConfigProblem:
-    return ConfigProblem(
-        msg("resources cannot leave the cluster without a stop while a node may run an earlier version of Sundog"),
-        msg("upgrade the other nodes first"),
-    )
-
-
 def refuse_if_pending(ledger: Ledger) -> ConfigProblem | None:
     """Return the refusal of any configuration change, if an owner has yet to finish a release."""
     for name, part in ledger.release.pending.items() if ledger.release else ():

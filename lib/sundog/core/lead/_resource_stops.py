@@ -9,7 +9,6 @@ from dataclasses import replace
 from sundog.config.model import Cluster, Group
 from sundog.core.lead.operator_requests import RequestOutcome
 from sundog.core.ledger import maintenance
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger._resource_stops import StopRecord
 from sundog.core.ledger.ledger import NEW_ENTRY, Ledger
 from sundog.core.messages.requests import SwitchResource
@@ -33,11 +32,6 @@ def find_refusal(group: Group, name: str, is_stop: bool, ledger: Ledger) -> NotP
                 resource=name,
             ),
             f"sundog group offline {group.name}",
-        )
-    if is_stop and not supports(ledger.format, Feature.RESOURCE_STOPS):
-        return NotPermitted(
-            msg("a single resource cannot be kept stopped while a node may run an earlier version of Sundog"),
-            msg("upgrade the other nodes first"),
         )
     if is_stop:
         return _refuse_inseparable(group, name)

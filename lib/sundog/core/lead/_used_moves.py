@@ -10,7 +10,6 @@ from sundog.config.model import Group
 from sundog.core.lead import cluster_stop
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.ledger import failure_causes
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import GroupEntry
 from sundog.core.messages.frames import GroupReport
 from sundog.core.recovery import _applications, failure_records
@@ -23,7 +22,7 @@ def with_move(entry: GroupEntry, resource: str) -> GroupEntry:
     return replace(entry, used_moves={**entry.used_moves, resource: entry.owner or ""})
 
 
-def has_used_move(entry: GroupEntry, report: GroupReport, ledger_format: int) -> bool:
+def has_used_move(entry: GroupEntry, report: GroupReport) -> bool:
     """Return whether the group has already moved for the reported failure.
 
     Another resource that has not worked since that move shares its fate, so that a common fault causes only one move.
@@ -31,8 +30,6 @@ def has_used_move(entry: GroupEntry, report: GroupReport, ledger_format: int) ->
     """
     failures = failure_records.counted_failures(entry)
     moves = entry.used_moves
-    if not supports(ledger_format, Feature.USED_MOVES):
-        moves = {failure.resource: failure.node for failure in failures if failure.was_online}
     others = {*moves.values(), *(failure.node for failure in failures)} - {entry.owner}
     return bool(moves and others) and (report.finding.resource in moves or not report.has_served)
 

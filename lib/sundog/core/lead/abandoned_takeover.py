@@ -12,7 +12,6 @@ from typing import NamedTuple
 from sundog.core.lead import forgotten_copies
 from sundog.core.lead.forced_quorum import Survivor
 from sundog.core.lead.operator_requests import RequestOutcome
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.forced_quorum_generations import MAX_ABANDONED, Abandonment
 from sundog.core.ledger.ledger import Ledger
 from sundog.messages import msg
@@ -56,12 +55,7 @@ def check_abandon(ledger: Ledger, reports: Sequence[Survivor]) -> AbandonRefusal
 def end_generation(generation: int, config_digest: str, ledger: Ledger) -> RequestOutcome:
     """Handle the request of a node that has passed `check_abandon` with this generation and configuration."""
     is_same = ledger.forced is not None and (generation, config_digest) == (ledger.generation, ledger.config_digest)
-    if (
-        not is_same
-        or ledger.rejoined
-        or ledger.active_owners()
-        or not supports(ledger.format, Feature.ABANDONED_TAKEOVERS)
-    ):
+    if not is_same or ledger.rejoined or ledger.active_owners():
         return RequestOutcome(
             ledger, False, msg("the cluster has changed since the plan was made"), msg("repeat the command")
         )
@@ -71,7 +65,7 @@ def end_generation(generation: int, config_digest: str, ledger: Ledger) -> Reque
 def record_abandoned(ledger: Ledger, known: Sequence[Abandonment]) -> Ledger:
     """Return the ledger with the abandoned generations that its leader has heard of."""
     news = [takeover for takeover in known if takeover.generation not in ledger.abandoned]
-    if not news or not supports(ledger.format, Feature.ABANDONED_TAKEOVERS):
+    if not news:
         return ledger
     for abandonment in news:
         ledger = forgotten_copies.with_rejected_copies(ledger, abandonment.survivors)

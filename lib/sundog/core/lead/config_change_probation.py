@@ -7,7 +7,6 @@ that coordinator is gone, or when a later configuration is applied.
 
 from dataclasses import replace
 
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry, Ledger
 from sundog.core.messages.requests import BeginProbation, EndProbation
 from sundog.core.placement import pending_restart_marks
@@ -29,9 +28,7 @@ def begin_or_end(request: BeginProbation | EndProbation, ledger: Ledger) -> Ledg
     entries = {name: ledger.groups[name] for name in request.groups if name in ledger.groups}
     if isinstance(request, EndProbation):
         changed = {name: _end_probation(entry) for name, entry in entries.items() if entry.probation == request.mark}
-    elif supports(ledger.format, Feature.PROBATION) and request.mark == make_mark(
-        _node_of_mark(request.mark), ledger.config_version
-    ):
+    elif request.mark == make_mark(_node_of_mark(request.mark), ledger.config_version):
         changed = {name: replace(entry, probation=request.mark) for name, entry in entries.items()}
     else:
         changed = {}

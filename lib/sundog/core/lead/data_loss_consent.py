@@ -11,7 +11,6 @@ from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.group.pool_device_records import list_pools
 from sundog.core.lead.operator_requests import RequestOutcome
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, Ledger
 from sundog.core.ledger.pool_devices import PoolDevices
 from sundog.core.messages.requests import AcceptDataLoss
@@ -26,7 +25,11 @@ def accept_data_loss(
     """Record the consent and start the group on the requested node, or refuse."""
     if group is None:
         return RequestOutcome(
-            ledger, False, msg("there is no group {group}", group=request.group), msg("sundog status lists the groups")
+            ledger,
+            False,
+            msg("there is no group {group}", group=request.group),
+            msg("sundog status lists the groups"),
+            code=codes.UNKNOWN_GROUP,
         )
     entry = ledger.groups.get(request.group, NEW_ENTRY)
     if entry.state != OFFLINE or request.epoch != entry.epoch or request.device_tags.keys() - list_pools(entry):
@@ -38,13 +41,6 @@ def accept_data_loss(
                 group=request.group,
             ),
             msg("see 'sundog explain {group}', and repeat the command if necessary", group=request.group),
-        )
-    if request.without_logs and not supports(ledger.format, Feature.START_WITHOUT_LOG):
-        return RequestOutcome(
-            ledger,
-            False,
-            msg("a missing log can be given up only when every node runs version 0.4.0 or later"),
-            msg("import the pool by hand with 'zpool import -m', remove its log, and export it"),
         )
     pools = {**dict.fromkeys((*request.without_logs, *request.device_tags), PoolDevices(())), **entry.devices}
     records = {

@@ -26,7 +26,6 @@ from sundog.core.group.service_verdict import SERVING
 from sundog.core.lead import _moves_by_hand, _used_moves, config_change_probation, fence_requests, replica_records
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.ledger import failure_causes, state_change_causes
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry
 from sundog.core.ledger.maintenance import find_suspension
 from sundog.core.messages.frames import GroupReport
@@ -43,8 +42,8 @@ def recover_group(view: LeaderView, draft: PlanDraft, group: Group, nodes: group
     report = find_owner_report(view, group.name, entry)
     if entry.state != ONLINE or report is None or (report.epoch, report.state) != (entry.epoch, "online"):
         return
-    if report.finding.code in (codes.NONE, codes.ADOPTED):  # the first release reports ADOPTED for any group
-        verdict = _read_verdict(report, draft.ledger.format)
+    if report.finding.code in (codes.NONE, codes.ADOPTED):
+        verdict = report.verdict
         has_no_failure = verdict == SERVING or not (verdict or entry.awaits_recovery)
         if has_no_failure and group.name in view.retries:
             view.retries[group.name].record_online(view.now, entry)
@@ -58,11 +57,6 @@ def recover_group(view: LeaderView, draft: PlanDraft, group: Group, nodes: group
         # A new leader waits before it blames a group. A host's fault may be what has ended the last leadership.
         view.retries[group.name].record_failure(view.now, entry, report.has_served)
         draft.put(group.name, _decide_recovery(view, draft, group, nodes, report))
-
-
-def _read_verdict(report: GroupReport, ledger_format: int) -> str:
-    """Return the verdict of a report without a failure. Earlier formats have no other way to report a recovery."""
-    return report.verdict if supports(ledger_format, Feature.VERDICTS) else SERVING
 
 
 def plan_consented_failover(
@@ -143,7 +137,6 @@ def _decide_recovery(
         )
     if (
         final == "reset-host"
-        and supports(draft.ledger.format, Feature.HOST_RESETS)
         and all(failure.node != entry.owner for failure in entry.failures)
         and not fence_requests.would_lose_quorum(view, draft.ledger, entry.owner)
         and not _host_losses.must_spare_owner(group, draft.ledger)
@@ -169,7 +162,7 @@ def _find_reason_to_stay(view: LeaderView, draft: PlanDraft, group: Group, repor
         return msg("the stop of {resource} is unproven, and other applications serve", resource=resource)
     if _host_losses.has_lost_host_by_stop(entry):
         return msg("its stop has cost a host, and other applications serve here")
-    if _used_moves.has_used_move(entry, report, draft.ledger.format):
+    if _used_moves.has_used_move(entry, report):
         return msg("it has moved once already, and other applications serve")
     if view.retries[group.name].is_just_cleared(view.now) and retries.can_retry_restart(steps):
         return msg("its failures were just cleared, and other applications serve")

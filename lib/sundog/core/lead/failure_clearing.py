@@ -19,7 +19,6 @@ from sundog.config.model import Cluster, Group
 from sundog.core.group import dependencies, failure_rechecks
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.ledger import failure_causes
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.failure_causes import Recheck
 from sundog.core.ledger.ledger import Failure, GroupEntry, Ledger
 from sundog.core.messages.effects import JournalMessage
@@ -35,8 +34,6 @@ _ENDED_BY_BOOT = (failure_causes.UNCHECKED, failure_causes.UNEXPLAINED, failure_
 
 def update_failures(view: LeaderView, draft: PlanDraft, chosen: Ledger) -> None:
     """Update the failures of all groups. `chosen` is the ledger that the draft was made from."""
-    if not supports(draft.ledger.format, Feature.EXPLAINED_FAILURES):
-        return
     for name, entry in draft.ledger.groups.items():
         if (entry.failures or entry.repairs) and name in view.cluster.groups:
             for failure in entry.failures:

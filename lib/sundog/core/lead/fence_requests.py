@@ -7,7 +7,6 @@ from sundog._cautions import after_drain, stopping_groups
 from sundog.core.lead import fence_status, fencing
 from sundog.core.lead.operator_requests import RequestOutcome
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.fence_records import FenceRecord, PowerOff
 from sundog.core.ledger.ledger import Ledger, Member
 from sundog.core.member.lease_expiry import leases_expire_at
@@ -37,7 +36,7 @@ def record_findings(request: RecordFenceFindings, ledger: Ledger) -> Ledger:
     """Return the ledger with the findings, or the same object if it has them or cannot store them."""
     stored = ledger.fence_records.get(request.node, FenceRecord())
     record = stored.with_change(request.before, request.after)
-    if record == stored or not supports(ledger.format, Feature.FENCE_RECORDS) or request.node not in ledger.members:
+    if record == stored or request.node not in ledger.members:
         return ledger
     return replace(ledger, fence_records={**ledger.fence_records, request.node: record})
 
@@ -84,8 +83,6 @@ def _is_left_off(view: LeaderView, node: str, member: Member) -> bool:
 
 def _keep_off(ledger: Ledger, node: str) -> Ledger:
     """Record that the node is off and stays off, so that no earlier attempt to fence it powers it on."""
-    if not supports(ledger.format, Feature.POWER_ON_RETRIES):
-        return ledger
     record = replace(ledger.fence_records.get(node, FenceRecord()), power_off=PowerOff(ledger.members[node].boot_id))
     return replace(ledger, fence_records={**ledger.fence_records, node: record})
 

@@ -13,7 +13,7 @@ from sundog.config.model import Cluster
 from sundog.core.group import exclusive_resources
 from sundog.core.lead import cluster_stop, forgotten_copies, silent_sites
 from sundog.core.ledger import forced_quorum_generations, formats
-from sundog.core.ledger._features import Feature, supports
+from sundog.core.ledger._features import Feature, has_generations, supports
 from sundog.core.ledger.forced_quorum_generations import ForcedQuorum
 from sundog.core.ledger.ledger import GroupEntry, Ledger, Member
 from sundog.core.ledger.pool_devices import mark_outdated
@@ -102,7 +102,7 @@ def check_force(cluster: Cluster, survivors: Sequence[Survivor]) -> ForceRefusal
     for survivor in survivors:
         for node in sorted(survivor.heard.keys() - names):
             return ForceRefusal(STILL_HEARD, node, survivor.node, survivor.heard[node])
-    if ledger.version and not supports(ledger.format, Feature.FORCED_QUORUM) and lost_nodes(cluster, ledger, survivors):
+    if ledger.version and not has_generations(ledger.format) and lost_nodes(cluster, ledger, survivors):
         # A node of an earlier version cannot tell that its generation has ended, and would run groups alongside us.
         return ForceRefusal(EARLIER_VERSION)
     leased = max(survivors, key=lambda survivor: survivor.lease_s)

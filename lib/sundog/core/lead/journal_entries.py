@@ -1,8 +1,4 @@
-"""Describes a change of the ledger as journal entries. docs/reference/events.md lists the codes.
-
-Earlier versions take a group's reason from the text after the first ": ", so no text before the reason may contain that
-separator.
-"""
+"""Describes a change of the ledger as journal entries. docs/reference/events.md lists the codes."""
 
 from collections.abc import Mapping
 from dataclasses import replace

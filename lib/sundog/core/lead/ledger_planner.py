@@ -53,7 +53,7 @@ from sundog.core.lead import (
 )
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.ledger import formats
-from sundog.core.ledger._features import Feature, is_newest, is_obsolete, supports
+from sundog.core.ledger._features import is_newest, is_obsolete
 from sundog.core.ledger._node_readiness import (
     NO_OBJECTIONS,
     NodeReadiness,
@@ -147,8 +147,6 @@ def make_plan(
             outcome = replace(outcome, ledger=replace(outcome.ledger, recent_requests=request_ids))
         draft.ledger = dependent_stops.propagate_stops(view.cluster.groups, draft.ledger, outcome.ledger)
         reply = Told(envelope.id, outcome.ok, outcome.text, outcome.remedy, outcome.findings, outcome.code)
-        if not supports(ledger.format, Feature.REFUSAL_CODES):
-            reply = replace(reply, code="")
         draft.replies.append((origin, reply))
     if asks:
         takeover_requests.note_accepted(view, draft.ledger)
@@ -199,7 +197,7 @@ def answer_standby_query(view: LeaderView, ledger: Ledger, envelope: RequestEnve
     alone = standby_forecast.groups_without_standby(
         view.cluster.groups.values(), node_availability(view, ledger), ledger
     )
-    outcome = operator_requests.answer_query(envelope.request, ledger, Findings(alone))
+    outcome = operator_requests.answer_query(ledger, Findings(alone))
     return Told(envelope.id, True, outcome.text, findings=outcome.findings)
 
 
@@ -217,11 +215,7 @@ def _placement_allowed_at(view: LeaderView, ledger: Ledger) -> float:
         # first.
         settled_at = max(settled_at, view.led_at + ledger.wait_s(view.cluster.timing))
     own = view.peers.peers[view.me].beat
-    if (
-        own is not None
-        and supports(ledger.format, Feature.FORCED_QUORUM)
-        and any(peer.beat is None for peer in view.peers.peers.values())
-    ):
+    if own is not None and any(peer.beat is None for peer in view.peers.peers.values()):
         started_at = view.peers.heard_since(view.me, own.boot_id)
         settled_at = max(settled_at, forced_quorum.listens_until(started_at, view.cluster.timing.timeout_s))
     return settled_at
@@ -475,7 +469,7 @@ def _record_releases(view: LeaderView, draft: PlanDraft) -> None:
         for node, peer in view.peers.peers.items()
         if node in draft.ledger.members
     }
-    if supports(draft.ledger.format, Feature.RECORDED_RELEASES) and releases != known:
+    if releases != known:
         draft.ledger = replace(draft.ledger, releases=releases)
 
 
@@ -518,7 +512,7 @@ def _evict_silent_nodes(view: LeaderView, draft: PlanDraft) -> None:
                 node=node,
                 timeout_s=timeout_s,
             )
-        # Incident reports of all versions parse "last heard N s ago" (core/cause/legacy.py).
+        # Incident reports parse "last heard N s ago" (core/cause/legacy.py).
         since = (
             msg("last heard {seconds:.3f} s ago", seconds=view.now - heard_at)
             if heard_at > view.elected_at - timeout_s
@@ -568,8 +562,7 @@ def _record_reports(view: LeaderView, draft: PlanDraft) -> None:
         if report is not None:
             entry = pool_device_records.record_devices(entry, report, draft.ledger) if report.devices else entry
             resets = report.state == "stop-failed" and _host_loss_records.may_reset_owner(view, draft, group)
-            awaits_proofs = supports(draft.ledger.format, Feature.UNPROVEN_STOPS)
-            draft.put(group, state_transitions.apply_report(entry, report, current, resets, awaits_proofs))
+            draft.put(group, state_transitions.apply_report(entry, report, current, resets))
             if current:
                 draft.put(group, _unproven_stops.repeat_proven_stop(draft.entry(group)))
             if current and entry.state == STOP_FAILED:

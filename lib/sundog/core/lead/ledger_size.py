@@ -15,7 +15,6 @@ from sundog.config.model import Cluster
 from sundog.core.cause.codes import Cause
 from sundog.core.group.exclusive_resources import start_records
 from sundog.core.lead import silent_sites
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, GroupEntry, Ledger
 from sundog.core.ledger.maintenance import parse_key
 from sundog.core.ledger.voter_locations import build_locations
@@ -37,7 +36,7 @@ def fit_ledger(ledger: Ledger, measure: Measure) -> Ledger:
 
     Groups that are not online keep theirs longest. Nothing is dropped from a ledger that would still be too large.
     """
-    if not supports(ledger.format, Feature.LEDGER_TRIMMING) or measure(ledger) <= MAX_BYTES:
+    if measure(ledger) <= MAX_BYTES:
         return ledger
     names = sorted(ledger.groups, key=lambda name: (ledger.groups[name].state != ONLINE, name))
     smaller = _without_long_suspensions(ledger)

@@ -13,7 +13,6 @@ from sundog.core.cause.codes import Cause
 from sundog.core.lead.operator_requests import RequestOutcome, refuse_outage
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.ledger import _suspensions, state_change_causes
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger._patch_run import DRAIN_REASON, find_running
 from sundog.core.ledger.ledger import (
     NEW_ENTRY,
@@ -39,12 +38,6 @@ from sundog.core.messages.requests import BeginMaintenance, EndMaintenance
 from sundog.core.placement import constraints, group_placement, pool_ties, state_transitions
 from sundog.messages import join, msg, msg_plural
 
-VERSION_REFUSAL = (
-    msg("not every node is known to run a version of Sundog that supports maintenance"),
-    msg(
-        "start or upgrade the nodes that 'sundog log' names under FORMAT-WAITS; just after a start, wait a few seconds"
-    ),
-)
 _VACATE_PAUSE_S = 30.0
 
 
@@ -64,8 +57,6 @@ def begin_or_end(
         return RequestOutcome(ledger, False, msg("there is no {name}", name=name), msg("see 'sundog status'"))
     if isinstance(request, EndMaintenance):
         return _resume(request, name, cluster, ledger)
-    if not supports(ledger.format, Feature.MAINTENANCE):
-        return RequestOutcome(ledger, False, *VERSION_REFUSAL)
     busy = [] if request.node or is_part or unknown else _groups_in_transition(request.group, cluster, ledger, nodes)
     if busy:
         return RequestOutcome(
@@ -80,12 +71,12 @@ def begin_or_end(
             ledger, False, msg("the request has no valid maintenance record"), "sundog suspend --help"
         )
     if request.node and request.accepts_outage:
-        new = replace(new, accepts_outage=supports(ledger.format, Feature.START_FACTS))
+        new = replace(new, accepts_outage=True)
     elif request.node and (outages := list_drain_outages(cluster, nodes, ledger, request.node)):
         reasons = join("; ", outages.values())
         return refuse_outage(ledger, msg("{node} was not drained: {reasons}", node=request.node, reasons=reasons))
     old = ledger.maintenance.get(name)
-    record = _suspensions.add_suspension(old, new) if _keeps_several(request.node, ledger) else new
+    record = new if request.node else _suspensions.add_suspension(old, new)  # a node has only one drain
     active = _suspensions.list_active(record)
     text = msg(
         "{subject} is {state}: {new}",
@@ -121,11 +112,6 @@ def list_drain_outages(
     return outages
 
 
-def _keeps_several(node: str, ledger: Ledger) -> bool:
-    """Return whether each caller has its own record. A node has only one drain."""
-    return not node and supports(ledger.format, Feature.SEVERAL_SUSPENSIONS)
-
-
 def end_drain_backoff(request: BeginMaintenance, view: LeaderView, ledger: Ledger) -> None:
     """End the backoff of the node's groups, so that a drain retries groups that were in use at an earlier attempt."""
     view.in_use_backoff.forget(name for name, entry in ledger.groups.items() if entry.owner == request.node)
@@ -142,17 +128,17 @@ def shorten_removal_backoff(view: LeaderView, draft: PlanDraft) -> None:
     )
 
 
-def _find_rest(request: EndMaintenance, old: MaintenanceRecord, ledger: Ledger) -> MaintenanceRecord | None:
+def _find_rest(request: EndMaintenance, old: MaintenanceRecord) -> MaintenanceRecord | None:
     """Return the record that the request leaves. With `expired_at`, one that was set later with another end stays."""
     if request.expired_at is not None:
         return _suspensions.expire_suspensions(old, request.expired_at)
-    which = request.which if _keeps_several(request.node, ledger) else _suspensions.ALL
+    which = _suspensions.ALL if request.node else request.which
     return _suspensions.end_suspensions(old, which, request.record, request.may_overrule)
 
 
 def _resume(request: EndMaintenance, name: str, cluster: Cluster, ledger: Ledger) -> RequestOutcome:
     old = ledger.maintenance.get(name)
-    rest = None if old is None else _find_rest(request, old, ledger)
+    rest = None if old is None else _find_rest(request, old)
     if rest is not None:
         ended = [
             suspension.describe()
@@ -241,10 +227,7 @@ def held_groups(ledger: Ledger, groups: Mapping[str, object]) -> dict[str, str]:
 
 
 def unavailable_nodes(ledger: Ledger, nodes: Mapping[str, object]) -> dict[str, str]:
-    """Return the drained nodes, each with the reason why placement must skip it.
-
-    Commands of earlier versions search refusals for "it is drained", so that phrase must not change.
-    """
+    """Return the drained nodes, each with the reason why placement must skip it."""
     records = {name: find_drain(ledger.maintenance, name) for name in nodes} if ledger.maintenance else {}
     return {
         name: msg("it is drained: {record}", record=record) for name, record in records.items() if record is not None

@@ -1,9 +1,4 @@
-"""Turns an operator's requests about groups and the configuration into ledger changes or refusals.
-
-Commands and coordinators of earlier versions recognise some refusals by their text (see core/cause/legacy.py). These
-phrases must stay: "there is no group" at the start, "is no request", and "it is suspended" or "it is drained" in a text
-that begins with "group NAME".
-"""
+"""Turns an operator's requests about groups and the configuration into ledger changes or refusals."""
 
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
@@ -16,12 +11,10 @@ from sundog.core.cause.state_words import describe_group_state
 from sundog.core.group import exclusive_resources
 from sundog.core.lead import _releases, forgotten_copies
 from sundog.core.ledger import formats, state_change_causes
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry, Ledger
 from sundog.core.ledger.maintenance import find_drain, find_suspension
 from sundog.core.ledger.replicas import ReplicaRecord
-from sundog.core.messages import request_codec
-from sundog.core.messages.query_replies import Findings, encode_findings
+from sundog.core.messages.query_replies import Findings
 from sundog.core.messages.requests import (
     AcceptIdentity,
     ApplyConfiguration,
@@ -29,7 +22,6 @@ from sundog.core.messages.requests import (
     ClearFailures,
     GroupRequest,
     HandOverGroup,
-    LeaderRequest,
     MoveGroup,
     OfflineGroup,
     OfflineGroups,
@@ -68,10 +60,8 @@ class RequestOutcome:
     code: str = ""  # the error code of a refusal
 
 
-def answer_query(request: LeaderRequest, ledger: Ledger, findings: Findings) -> RequestOutcome:
+def answer_query(ledger: Ledger, findings: Findings) -> RequestOutcome:
     """Return the reply to a query, in a format that every node can read."""
-    if not supports(ledger.format, Feature.STRUCTURED_FINDINGS):
-        return RequestOutcome(ledger, True, encode_findings(request_codec.name_of(request), findings))
     return RequestOutcome(ledger, True, "", findings=formats.reduce_to_format(findings, ledger.format))
 
 
@@ -84,7 +74,7 @@ def handle_group_request(
         if isinstance(request, (OnlineGroup, MoveGroup)) and _is_node_named_by_operator(request):
             nodes = constraints.assume_request(group, request.node, nodes, ledger)
         if isinstance(request, (OnlineGroup, MoveGroup, RestartGroup)) and request.accepts_outage:
-            nodes = constraints.assume_consent(nodes, supports(ledger.format, Feature.START_FACTS))
+            nodes = constraints.assume_consent(nodes)
         return _GROUP_HANDLERS[type(request)](request, ledger, group, entry, nodes)
     if isinstance(request, OfflineGroup) and request.group in ledger.groups:
         return _take_offline(request, ledger, None, entry, nodes)  # it was removed from the configuration while it ran
@@ -113,7 +103,7 @@ def handle_batch(
         ledger = dependent_stops.propagate_stops(groups, ledger, outcome.ledger)
         if not outcome.ok:
             refused[request.group] = ""  # hundreds of reasons might not fit into a frame
-    return answer_query(batch, ledger, Findings(refused))
+    return answer_query(ledger, Findings(refused))
 
 
 def _split_batch(batch: BatchRequest) -> list[GroupRequest]:
@@ -299,7 +289,7 @@ def _take_offline(
         new = replace(new, graceful=False)
     if entry.state == OFFLINE and entry.wanted != OFFLINE:
         new = new.with_causes(requested)
-    if request.restarter and supports(ledger.format, Feature.RESTARTS):
+    if request.restarter:
         new = (
             pending_restart_marks.begin_restart(entry, request.restarter)
             if entry.wanted == ONLINE or entry.restarter
@@ -324,13 +314,6 @@ def _restart(
     request: RestartGroup, ledger: Ledger, group: Group, entry: GroupEntry, nodes: group_placement.NodeConditions
 ) -> RequestOutcome:
     name = group.name
-    if not supports(ledger.format, Feature.RESTARTS):
-        return RequestOutcome(
-            ledger,
-            False,
-            msg("not every node is known to run a version of Sundog that can restart a group"),
-            msg("sundog group offline {group}, then online", group=name),
-        )
     if entry.state != ONLINE:
         return _refuse_not_online(name, entry, ledger)
     later = group_placement.place_group(
@@ -385,7 +368,7 @@ def refuse_outage(ledger: Ledger, text: str) -> RequestOutcome:
 def _bring_online(
     request: OnlineGroup, ledger: Ledger, group: Group, entry: GroupEntry, nodes: group_placement.NodeConditions
 ) -> RequestOutcome:
-    if request.restarter and supports(ledger.format, Feature.RESTARTS) and not entry.restarter:
+    if request.restarter and not entry.restarter:
         # a later request has replaced the restart
         return RequestOutcome(ledger, True, describe_entry(request.group, entry))
     if request.node and entry.state in (STARTING, ONLINE) and request.node != entry.owner:
@@ -608,7 +591,7 @@ def _explain(
     request: QueryPlacement, ledger: Ledger, group: Group, entry: GroupEntry, nodes: group_placement.NodeConditions
 ) -> RequestOutcome:
     placement = group_placement.place_group(group, nodes, ledger)
-    return answer_query(request, ledger, Findings(placement.verdicts, verdict_codes=placement.verdict_codes))
+    return answer_query(ledger, Findings(placement.verdicts, verdict_codes=placement.verdict_codes))
 
 
 def _refuse_unknown(

@@ -11,7 +11,6 @@ from dataclasses import replace
 from sundog.config.model import LEDGER_ROOM_GROUPS, REPLICATED_GROUP_WEIGHT
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.lead.replica_records import put_record
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import ONLINE, STARTING, Ledger
 from sundog.core.ledger.replicas import ReplicaRecord
 from sundog.core.messages.replicas import LocalCopy
@@ -22,8 +21,6 @@ _INTERVAL_S = 60.0
 
 def record_positions(view: LeaderView, draft: PlanDraft, chosen: Ledger) -> None:
     """Store the positions of all groups if those of one are due. Call this before any group is placed."""
-    if not supports(draft.ledger.format, Feature.COPY_POSITIONS):
-        return
     records = {}
     is_due = False
     groups = draft.ledger.groups

@@ -11,7 +11,6 @@ from sundog.config.model import Group
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry, Ledger
 from sundog.core.ledger.replicas import SOURCE_GONE, RemovedReplica, ReplicaRecord
 from sundog.core.messages.effects import JournalMessage
@@ -28,8 +27,6 @@ _REPEAT_TIMEOUTS = 5
 
 def update_records(view: LeaderView, draft: PlanDraft) -> None:
     """Bring the records up to date, before any group is placed."""
-    if not supports(draft.ledger.format, Feature.REPLICAS):
-        return
     if view.cluster.digest == draft.ledger.config_digest:
         _follow_configuration(view, draft)
     for name, entry in draft.ledger.groups.items():
@@ -57,7 +54,7 @@ def with_repeated_finals(before: Ledger, ledger: Ledger, has_reported: Callable[
     the earlier one still counts, unless the source reports it as outdated. While rounds are paused, no round is
     repeated, so such a change stays on the source.
     """
-    if not supports(ledger.format, Feature.REPEATED_FINAL_ROUNDS) or ledger.groups is before.groups:
+    if ledger.groups is before.groups:
         return ledger
     for name, entry in ledger.groups.items():
         record = entry.replica
@@ -139,7 +136,7 @@ def _remove_record(draft: PlanDraft, name: str) -> None:
     assert entry.replica is not None
     source = entry.replica.source or entry.replica.former_source
     count = sum(each.removed_replica is not None for each in draft.ledger.groups.values())
-    if source and supports(draft.ledger.format, Feature.REMOVED_REPLICAS) and count < _MAX_REMOVED_REPLICAS:
+    if source and count < _MAX_REMOVED_REPLICAS:
         entry = replace(entry, removed_replica=RemovedReplica(entry.replica.dataset, source))
     draft.put(name, replace(entry, replica=None))
 
@@ -183,11 +180,7 @@ def _with_settings(record: ReplicaRecord, group: Group) -> ReplicaRecord:
 def _follow_shared_pool(view: LeaderView, draft: PlanDraft, name: str) -> None:
     group = view.cluster.groups.get(name)
     entry = draft.entry(name)
-    if (
-        group is not None
-        and supports(draft.ledger.format, Feature.SHARED_POOLS)
-        and data_placement.record_of(group, entry)
-    ):
+    if group is not None and data_placement.record_of(group, entry):
         is_config_active = view.cluster.digest == draft.ledger.config_digest
         put_record(draft, name, shared_copy.follow_pool(group, entry, draft.ledger, is_config_active).replica)
 
@@ -251,7 +244,7 @@ def _follow_rejected_copies(view: LeaderView, draft: PlanDraft, name: str) -> No
 def _record_requested_stop(view: LeaderView, draft: PlanDraft, name: str) -> None:
     entry = draft.entry(name)
     record = entry.replica
-    if record is not None and supports(draft.ledger.format, Feature.REQUESTED_STOPS):
+    if record is not None:
         was_stopped = entry.state != ONLINE and (record.was_stopped or entry.wanted != ONLINE)
         is_changed = was_stopped and data_placement.has_changed_source(entry, reported_copies(view, draft.ledger, name))
         if (was_stopped, is_changed) != (record.was_stopped, record.is_source_changed):
@@ -291,7 +284,7 @@ def _record_received(view: LeaderView, draft: PlanDraft, name: str) -> None:
     be missing, or older than a standby's.
     """
     record = draft.entry(name).replica
-    if record is None or not record.source or not supports(draft.ledger.format, Feature.RECEIVED_ROUNDS):
+    if record is None or not record.source:
         return
     copies = reported_copies(view, draft.ledger, name)
     last_rounds = [copy.history[0] for node, copy in copies.items() if node != record.source and copy.history]

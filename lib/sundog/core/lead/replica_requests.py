@@ -8,7 +8,6 @@ from sundog.core.cause.codes import Cause
 from sundog.core.lead import failover, replica_records
 from sundog.core.lead.operator_requests import RequestOutcome, describe_entry
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOP_FAILED, STOPPING, Ledger
 from sundog.core.messages.replicas import FOREIGN, INCOMPLETE, MISSING
 from sundog.core.messages.requests import AcceptDataLoss, PauseReplica, RestoreKeptData
@@ -128,7 +127,7 @@ def restore_kept_data(
         record = record.with_repeated_final() if node == record.source else record
     entry = state_transitions.begin_stop(entry, Cause(codes.MOVE_REQUESTED, node), node, gentle=True)
     # The findings about the next start concern the data that the restore replaces.
-    entry = replace(entry, accepts_outage=supports(ledger.format, Feature.START_FACTS))
+    entry = replace(entry, accepts_outage=True)
     entry = manual_standbys.with_request(group, replace(entry, replica=record, wanted=ONLINE), node)
     accepted = ledger.with_group(name, entry)
     objection = group_placement.objection(group, node, constraints.assume_request(group, node, nodes, ledger), accepted)

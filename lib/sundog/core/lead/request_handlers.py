@@ -32,7 +32,6 @@ from sundog.core.lead import (
 )
 from sundog.core.lead.operator_requests import RequestOutcome
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.member import join
 from sundog.core.messages.requests import (
@@ -200,7 +199,9 @@ def _open_failback_window(request: OpenFailbackWindow, context: RequestContext) 
 
 
 def _apply_configuration(request: ApplyConfiguration, context: RequestContext) -> RequestOutcome:
-    refused = _check_new_members(request.nodes, context) if request.changes_members else None
+    refused = (
+        _check_removed_nodes_clean(context.view, context.ledger, request.nodes) if request.changes_members else None
+    )
     return refused or operator_requests.apply_configuration(
         request, context.base_digest, context.ledger, context.present
     )
@@ -212,40 +213,6 @@ def _change_rights(request: ChangeRights, context: RequestContext) -> RequestOut
 
 def _change_probation(request: BeginProbation | EndProbation, context: RequestContext) -> RequestOutcome:
     return RequestOutcome(config_change_probation.begin_or_end(request, context.ledger), True, "")
-
-
-def _check_new_members(nodes: tuple[str, ...], context: RequestContext) -> RequestOutcome | None:
-    """Return the refusal of a configuration with exactly these nodes, or None."""
-    return _check_node_versions(context.view, context.ledger, nodes) or _check_removed_nodes_clean(
-        context.view, context.ledger, nodes
-    )
-
-
-def _check_node_versions(view: LeaderView, ledger: Ledger, nodes: tuple[str, ...]) -> RequestOutcome | None:
-    """Return a refusal if a node may run a version that does not support adding and removing nodes, else None.
-
-    An absent node matters if a node is being added. If it returned and became the leader, it would neither hear the new
-    node nor fence it.
-    """
-    if supports(ledger.format, Feature.MEMBERSHIP_CHANGES):
-        return None
-    gone = operator_requests.removed_nodes(nodes, ledger)
-    adds_node = not nodes or any(name not in ledger.members for name in nodes)
-    old = [
-        node
-        for node, newest in view.formats_by_node().items()
-        if not supports(newest, Feature.MEMBERSHIP_CHANGES)
-        and node in ledger.members
-        and (ledger.members[node].joined or (adds_node and node not in gone))
-    ]
-    if not old:
-        return None
-    return RequestOutcome(
-        ledger,
-        False,
-        msg("{nodes}: no heartbeat received yet, or running an earlier version", nodes=", ".join(old)),
-        msg("wait for the entry FORMAT in 'sundog log'; remove a node that will not return first"),
-    )
 
 
 def _check_removed_nodes_clean(view: LeaderView, ledger: Ledger, nodes: tuple[str, ...]) -> RequestOutcome | None:
@@ -297,7 +264,7 @@ def _vacate_nodes(request: VacateNodes, context: RequestContext) -> RequestOutco
 
 
 def _prepare_removal(request: PrepareRemoval, context: RequestContext) -> RequestOutcome:
-    refused = _check_new_members(request.remaining, context)
+    refused = _check_removed_nodes_clean(context.view, context.ledger, request.remaining)
     return node_removal.prepare_removal(
         request, context.base_digest, context.view, context.draft, context.nodes, context.present, refused
     )
@@ -339,7 +306,7 @@ def _end_maintenance(request: EndMaintenance, context: RequestContext) -> Reques
 def _record_patch_run(request: RecordPatchRun, context: RequestContext) -> RequestOutcome:
     ledger = context.ledger
     revision = 0 if ledger.patch is None else ledger.patch.revision
-    if request.run is None or request.run.revision != revision + 1 or not supports(ledger.format, Feature.PATCH_RUNS):
+    if request.run is None or request.run.revision != revision + 1:
         return RequestOutcome(ledger, False, msg("the patch run has just changed"), msg("see 'sundog status'"))
     return RequestOutcome(replace(ledger, patch=request.run), True, "")
 
@@ -352,16 +319,16 @@ def _change_timeouts(request: StretchTimeouts | ResetTimeouts, context: RequestC
 
 
 def _report_quorum(request: QueryQuorum, context: RequestContext) -> RequestOutcome:
-    return operator_requests.answer_query(request, context.ledger, context.present.findings)
+    return operator_requests.answer_query(context.ledger, context.present.findings)
 
 
 def _report_links(request: QueryLinks, context: RequestContext) -> RequestOutcome:
-    return operator_requests.answer_query(request, context.ledger, link_health.collect_silent_links(context.view))
+    return operator_requests.answer_query(context.ledger, link_health.collect_silent_links(context.view))
 
 
 def _report_fitness(request: QueryFitness, context: RequestContext) -> RequestOutcome:
     findings = _dry_run.report_conditions(context.nodes, context.view.cluster, context.ledger, request.group)
-    return operator_requests.answer_query(request, context.ledger, findings)
+    return operator_requests.answer_query(context.ledger, findings)
 
 
 def _report_shutdown(request: QueryShutdown, context: RequestContext) -> RequestOutcome:

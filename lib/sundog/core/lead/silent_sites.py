@@ -17,7 +17,6 @@ from sundog.config.model import Cluster, Group
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.lead import cluster_stop
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, STARTING, GroupEntry, Ledger
 from sundog.core.member.membership import LastHeartbeat, Membership
 from sundog.core.placement import constraints, manual_standbys, state_transitions
@@ -49,7 +48,7 @@ class SiteWait:
 
 def record_break(cluster: Cluster, ledger: Ledger) -> Ledger:
     """Return the ledger in which every group that another site could take over waits for its sites (rule 24)."""
-    if not supports(ledger.format, Feature.SILENT_SITES) or not cluster.sites:
+    if not cluster.sites:
         return ledger
     # A node that has joined since an earlier break knows nothing of its neighbours during that break.
     in_doubt = {_site_of(cluster, node) for node in ledger.unheard_nodes}

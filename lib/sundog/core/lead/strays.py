@@ -12,7 +12,6 @@ from dataclasses import replace
 
 from sundog.core.cause.state_words import describe_check_remedy
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import Ledger, Stray
 from sundog.core.messages.frames import StrayReport
 
@@ -23,8 +22,6 @@ _TEXTS = 32
 
 def update_strays(view: LeaderView, draft: PlanDraft, chosen: Ledger) -> None:
     """Bring the strays in the draft up to date. `chosen` is the ledger that the draft began with."""
-    if not supports(draft.ledger.format, Feature.STRAYS):
-        return
     reports = {node: current_reports(view, draft.ledger, node) for node in draft.ledger.members}
     by_group: dict[str, list[Stray]] = {}
     for node, of_node in reports.items():

@@ -15,11 +15,10 @@ from dataclasses import replace
 
 from sundog.config import start_stop_timeouts
 from sundog.config.model import Cluster
-from sundog.core.lead.maintenance import VERSION_REFUSAL
+from sundog.core.cause import codes
 from sundog.core.lead.operator_requests import RequestOutcome
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.lead.vote_handover import find_stopping_owners
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.timeouts import (
     LONG_LEASE_EXTRA_AT_SHUTDOWN_S,
@@ -41,12 +40,14 @@ def change_multiplier(request: StretchTimeouts | ResetTimeouts, cluster: Cluster
     """Set or end the timeout multiplier of a group or of the cluster, or refuse."""
     if request.group and request.group not in cluster.groups:
         return RequestOutcome(
-            ledger, False, msg("there is no group {group}", group=request.group), msg("sundog status lists the groups")
+            ledger,
+            False,
+            msg("there is no group {group}", group=request.group),
+            msg("sundog status lists the groups"),
+            code=codes.UNKNOWN_GROUP,
         )
     if isinstance(request, ResetTimeouts):
         return _end_multiplier(request, ledger)
-    if not supports(ledger.format, Feature.TIMEOUT_CHANGES):
-        return RequestOutcome(ledger, False, *VERSION_REFUSAL)
     if ledger.chosen_alone_by and not request.group:
         return RequestOutcome(
             ledger,
@@ -100,7 +101,7 @@ def update_timeouts(view: LeaderView, draft: PlanDraft, chosen: Ledger, agreed: 
     applied = bool(chosen.config_version) and ledger.config_digest != chosen.config_digest
     if timeouts is None:
         # Any new configuration may have a different timeout, and the nodes activate it one by one.
-        if supports(ledger.format, Feature.TIMEOUT_CHANGES) and (applied or "" in ledger.stretches):
+        if applied or "" in ledger.stretches:
             timeouts = Timeouts(own_s, own_s, own_s)
     elif is_known_to_both(chosen, ledger):
         agreed = agreed and current and not ledger.detached
@@ -181,7 +182,7 @@ def _find_lone_owners(view: LeaderView, ledger: Ledger, answering: Container[str
     leaving = {node for node in joined if view.peers.has_announced_shutdown(node, ledger.members[node])}
     away = {node for node in view.peers.peers if node not in joined and node not in answering}
     relayed = view.peers.list_relayed_members(ledger)
-    if not supports(ledger.format, Feature.LONG_LEASES) or not (away or leaving or relayed):
+    if not (away or leaving or relayed):
         return {}
     sets = voters.active_sets(ledger, {})
     if view.cluster.arbiter is not None or any(voters.ARBITER in voter_set for voter_set in sets):

@@ -23,8 +23,7 @@ from sundog.core.replica import data_placement
 from sundog.core.vote import voter_changes, voters
 from sundog.messages import msg
 
-#: The reason why a node that shuts down takes no group. Nodes of earlier releases compare this text, so it must not
-#: change.
+#: The reason why a node that shuts down takes no group.
 SHUTDOWN_REASON = msg("its coordinator is being stopped")
 #: Nodes that are told to shut down within this many seconds of each other exit together. The voters then stay unchanged
 #: for the next start.
@@ -38,13 +37,8 @@ def track_shutdowns(now: float, peers: Membership, before: Mapping[str, float]) 
     return {
         node: before.get(node, now)
         for node, peer in peers.peers.items()
-        if peer.beat is not None and (peer.beat.unfit.is_leaving or _is_legacy_shutdown(peer.beat.unfit.objections))
+        if peer.beat is not None and peer.beat.unfit.is_leaving
     }
-
-
-def _is_legacy_shutdown(reasons: Mapping[str, str]) -> bool:
-    """Return whether a node of the first release, which sends only the reasons, announces its shutdown."""
-    return SHUTDOWN_REASON in reasons.values()
 
 
 def _lease_holders(view: LeaderView, ledger: Ledger) -> set[str]:

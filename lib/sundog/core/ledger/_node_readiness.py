@@ -1,8 +1,8 @@
 """Encodes and decodes `Heartbeat.not_ready`, in which a node says what it cannot run, and a few things about itself.
 
-The first release sends only a reason for each group that the node cannot start. Later releases add control keys. They
-begin with a slash, which no group's name does, so a leader ignores those that it does not know. This matters for what a
-node must say in every format, such as the format itself. Anything else belongs in a field of `Heartbeat`.
+Beside a reason for each group that the node cannot start, there are control keys. They begin with a slash, which no
+group's name does, so a leader ignores those that it does not know. This matters for what a node must say in every
+format, such as the format itself. Anything else belongs in a field of `Heartbeat`.
 
 The same entries travel in `Findings.unfit` and in the report for a site's takeover. No other module knows the keys.
 """

@@ -52,7 +52,7 @@ class PatchRun:
     attempts: int = 0  # how many turns have begun at this step
     # The best rank so far of each group and application that has not served during the run. None may get worse.
     baseline: Mapping[str, int] = field(default_factory=dict, metadata=formats.IN_SEVENTH)
-    # Why the first resource has got no download, or from format 8 on no update. The run updates the others, and fails.
+    # Why the first resource has got no download or no update. The run updates the others, and fails.
     download_error: str = field(default="", metadata=formats.IN_SEVENTH)
     # GROUP.RESOURCE of one whose update has left it down. A second one ends the run.
     lost_resource: str = field(default="", metadata=formats.IN_EIGHTH)

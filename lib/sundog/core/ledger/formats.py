@@ -1,8 +1,9 @@
 """Format versions of the data that nodes store and exchange, which allow nodes to be upgraded one by one.
 
 A field that a later format adds comes last and has a default. The codec (net/codec.py) omits the field as long as it
-and all later fields hold their defaults, so that nodes of every earlier version can read the value. Any other value is
-sent only when the ledger's `format` allows it. _features.py names what each format allows.
+and all later fields hold their defaults, so that nodes of the previous release can read the value, and an absent
+field of stored data has its default. Any other value is sent only when the ledger's `format` allows it. _features.py
+names what each format allows.
 
 The leader raises that format when every configured node has advertised support for the new one, and never lowers it.
 From then on, a node that supports only an earlier format is not admitted.
@@ -60,7 +61,11 @@ def added_fields(kind: Any, after: int = FIRST) -> Mapping[str, Any]:
 
 
 def reduce_to_format[Value](value: Value, to: int) -> Value:
-    """Reset the fields that formats later than `to` added. Return the same object if they all hold their defaults."""
+    """Reset the fields that formats later than `to` added. Return the same object if they all hold their defaults.
+
+    No running node lacks the fields of `OLDEST`, so these stay.
+    """
     kind: Any = type(value)
-    resets = {name: default for name, default in added_fields(kind, to).items() if getattr(value, name) != default}
+    added = added_fields(kind, max(to, OLDEST))
+    resets = {name: default for name, default in added.items() if getattr(value, name) != default}
     return replace(value, **resets) if resets else value  # type: ignore[type-var]

@@ -102,13 +102,6 @@ class Failure:
         """The name of the failed resource; empty if it is unknown, or if the group failed as a whole."""
         return self.finding.resource
 
-    def reduced(self, to: int) -> "Failure":
-        """Return the failure without the fields that formats later than `to` added."""
-        failure = formats.reduce_to_format(self, to)
-        if failure.stored_finding == self.stored_finding:
-            return failure
-        return replace(failure, reason=legacy.text_of((self.finding,)))
-
     def without_sentence(self) -> "Failure":
         """Return the failure as it is stored and sent. The reader renders `reason` from the stored finding."""
         return self if self.stored_finding is None else replace(self, reason="")
@@ -282,9 +275,7 @@ class GroupEntry:
     def reduced(self, to: int) -> "GroupEntry":
         """Return the entry and its failures without the fields that formats later than `to` added."""
         entry = formats.reduce_to_format(self, to)
-        if entry.stored_causes != self.stored_causes:
-            entry = replace(entry, reason=legacy.text_of(self.stored_causes))
-        failures = tuple(failure.reduced(to) for failure in self.failures)
+        failures = tuple(formats.reduce_to_format(failure, to) for failure in self.failures)
         return entry if failures == self.failures else replace(entry, failures=failures)
 
 

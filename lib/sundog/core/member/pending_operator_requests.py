@@ -7,7 +7,6 @@ from sundog.core.cause import codes
 from sundog.core.messages import request_codec
 from sundog.core.messages.effects import AnswerRequest, Effect, JournalMessage
 from sundog.core.messages.frames import Ask, Told
-from sundog.core.messages.query_replies import decode_findings
 from sundog.core.messages.requests import LeaderRequest, OfflineGroup, OnlineGroup, RequestEnvelope
 from sundog.messages import msg
 from sundog.records import dataclass
@@ -66,10 +65,7 @@ class OpenRequests:
         if waiting is None:
             return []
         if not waiting.is_external:
-            findings = reply.findings or (
-                decode_findings(request_codec.name_of(waiting.request), reply.text) if reply.ok else None
-            )
-            return [AnswerRequest(reply.ask, reply.ok, reply.text, reply.remedy, findings, reply.code)]
+            return [AnswerRequest(reply.ask, reply.ok, reply.text, reply.remedy, reply.findings, reply.code)]
         if reply.ok:
             return []
         group = request_codec.subject_of(waiting.request).get("group", "")

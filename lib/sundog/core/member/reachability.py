@@ -42,7 +42,7 @@ class Contact(NamedTuple):
     first_s: float  # since the first answer after the previous silence
     is_router: bool = False
     silent_after_s: float = SILENT_AFTER_S  # 0 for a link that is down
-    #: Since the record began, and then since each gap in the answers began and ended. Version 0.4.0 sends none.
+    #: Since the record began, and then since each gap in the answers began and ended.
     changes_s: tuple[float, ...] = ()
 
     @property

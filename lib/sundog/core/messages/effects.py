@@ -213,7 +213,7 @@ class AnswerRequest:
     text: str
     remedy: str = ""
     findings: Findings | None = None
-    code: str = ""  # of a refusal; empty before format 3
+    code: str = ""  # of a refusal
 
 
 @dataclass(frozen=True)

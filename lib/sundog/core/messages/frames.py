@@ -11,7 +11,6 @@ from typing import Literal, Optional
 from sundog.core.cause import legacy, sentences
 from sundog.core.cause.codes import Cause
 from sundog.core.ledger import formats
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger._patch_run import PatchRun
 from sundog.core.ledger._release import Release
 from sundog.core.ledger.failure_causes import Recheck
@@ -93,22 +92,11 @@ class GroupReport:
 
     @property
     def finding(self) -> Cause:
-        """The failure, in any format.
+        """The failure.
 
         For an online group, this is the health check that fails despite local restarts.
         """
         return self.stored_finding or legacy.finding_of(self.reason)
-
-    def reduced(self, to: int) -> "GroupReport":
-        """Return the report without the fields that formats later than `to` added."""
-        report = formats.reduce_to_format(self, to)
-        if not supports(to, Feature.DATASET_IDENTITIES) and report.identities:
-            # An earlier owner or leader would never update what a replicated dataset inherits.
-            identities = {key: value for key, value in report.identities.items() if not key.startswith("dataset ")}
-            report = replace(report, identities=identities)
-        if report.stored_finding == self.stored_finding:
-            return report
-        return replace(report, reason=legacy.text_of((self.finding,)))
 
     def without_sentence(self) -> "GroupReport":
         """Return the report as it is sent. The receiver renders `reason` from the stored finding."""
@@ -259,7 +247,7 @@ class Told:
 
 @dataclass(frozen=True)
 class AskController:
-    """Asks the receiver for the address of its own management controller. Sent only from format 3 on."""
+    """Asks the receiver for the address of its own management controller."""
 
 
 @dataclass(frozen=True)
@@ -271,14 +259,14 @@ class ControllerIs:
 
 @dataclass(frozen=True)
 class Resetting:
-    """Failfast resets the sender's host within this time, and nothing can prevent that. Sent only from format 3 on."""
+    """Failfast resets the sender's host within this time, and nothing can prevent that."""
 
     within_s: float
 
 
 @dataclass(frozen=True)
 class AskLink:
-    """Asks the receiver to show that the links work in both directions. Sent only from format 8 on."""
+    """Asks the receiver to show that the links work in both directions."""
 
     sent_at: float
 
@@ -378,16 +366,17 @@ class NoteSection:
 class DiskNote:
     """A message to the other nodes, sent through a quorum device (core/disk_relay.py).
 
-    Before format 7 it is for the other node of a pair, and has the fields of that node's section itself.
+    `echo_run`, `echo_at`, `is_relaying`, `hears_reader`, the fields from `elections` to `replies`, and `link_ages_s`
+    are dead. They keep their places, because the block of an absent node may have them for ever.
     """
 
     run: tuple[str, int]  # the writer's boot ID and incarnation
     written_at: float
-    echo_run: tuple[str, int] | None  # with `echo_at`: the same of the newest note that the writer has read
+    echo_run: tuple[str, int] | None
     echo_at: float
     is_asking: bool  # the writer misses its neighbours, and needs the reader's contacts
     is_relaying: bool
-    hears_reader: bool  # the writer gets the reader's heartbeats or grants on a network or a serial line
+    hears_reader: bool
     contacts: Mapping[str, Mapping[str, tuple[float, float, bool, float]]]  # as in `ContactsListed`, without the last
     elections: tuple[Elected, ...] = ()
     grants: tuple[Grant, ...] = ()
@@ -399,7 +388,7 @@ class DiskNote:
     # The `changes_s` of each contact.
     changes: Mapping[str, Mapping[str, tuple[float, ...]]] = field(default_factory=dict, metadata=formats.IN_SIXTH)
     sections: Mapping[str, NoteSection] = field(default_factory=dict, metadata=formats.IN_SEVENTH)  # by reader
-    link_ages_s: Mapping[str, float] = field(default_factory=dict, metadata=formats.IN_SEVENTH)  # only 0.6.0 uses it
+    link_ages_s: Mapping[str, float] = field(default_factory=dict, metadata=formats.IN_SEVENTH)
     side: tuple[str, ...] = field(default=(), metadata=formats.IN_EIGHTH)  # the nodes that answer the writer on a link
     has_quorum: bool = field(default=False, metadata=formats.IN_EIGHTH)  # the writer is in a linked quorum
     is_outside: bool = field(default=False, metadata=formats.IN_EIGHTH)  # the writer has made way for one
@@ -408,5 +397,4 @@ class DiskNote:
     @property
     def frames(self) -> tuple[Body, ...]:
         """The frames for all readers, other than writes and votes."""
-        others = (body for section in self.sections.values() for body in section.frames)
-        return (*self.elections, *self.grants, *self.refusals, *self.heartbeats, *self.requests, *self.replies, *others)
+        return tuple(body for section in self.sections.values() for body in section.frames)

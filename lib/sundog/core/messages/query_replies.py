@@ -1,12 +1,10 @@
-"""The leader's replies to queries, as data and as the lines of text that nodes of format 1 exchange."""
+"""The leader's replies to queries."""
 
 from collections.abc import Mapping
 from dataclasses import field
 
-from sundog.core.cause.message_splicing import one_line
 from sundog.core.ledger import formats
 from sundog.core.messages.replicas import LocalCopy
-from sundog.messages import join
 from sundog.records import dataclass
 
 
@@ -45,34 +43,3 @@ class Findings:
     drained: tuple[str, ...] = field(default=(), metadata=formats.IN_SEVENTH)
     last_arrivals: tuple[str, ...] = field(default=(), metadata=formats.IN_SEVENTH)
     relayed: tuple[str, ...] = field(default=(), metadata=formats.IN_SEVENTH)
-
-
-def encode_findings(query: str, findings: Findings) -> str:
-    """Encode a reply as the text of format 1."""
-    if query == "quorum":
-        return "\n".join(
-            [findings.waits, *(f"{name} {age:.3f} {store_id}" for name, (age, store_id) in findings.holders.items())]
-        )
-    if query == "links":
-        return "\n".join(
-            " ".join([node, *(f"{path}={silent_s:g}" for path, silent_s in sorted(paths.items()))])
-            for node, paths in findings.silent.items()
-        )
-    return join("\n", (f"{name} " + one_line(verdict) for name, verdict in findings.verdicts.items()))
-
-
-def decode_findings(query: str, text: str) -> Findings | None:
-    """Decode a reply of format 1. Return None if the request is not a query."""
-    if query == "quorum":
-        waits, *lines = text.split("\n")
-        rows = (line.split(" ") for line in lines)
-        return Findings(holders={name: (float(age), store_id) for name, age, store_id in rows}, waits=waits)
-    named = {name: rest for name, _, rest in (line.partition(" ") for line in text.splitlines())}
-    if query == "links":
-        return Findings(
-            silent={
-                node: {path: float(silent_s) for path, _, silent_s in (item.partition("=") for item in rest.split())}
-                for node, rest in named.items()
-            }
-        )
-    return Findings(named) if query in ("explain", "standbys") else None

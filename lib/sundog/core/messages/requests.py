@@ -26,8 +26,8 @@ class OnlineGroup:
     group: str
     node: str = ""  # empty: placement chooses
     restarter: str = ""  # the node whose restart for a configuration change this request ends
-    avoids_manual_standby: bool = False  # refuse it if `node` is a manual standby; needs format 4
-    accepts_outage: bool = False  # even if a serving application would not start again; needs format 8
+    avoids_manual_standby: bool = False  # refuse it if `node` is a manual standby
+    accepts_outage: bool = False  # even if a serving application would not start again
 
 
 @dataclass(frozen=True)
@@ -44,7 +44,7 @@ class OfflineGroup:
 
     group: str
     force: bool = False  # stop it even if it is in use
-    restarter: str = ""  # the node that restarts it for a configuration change; a leader of format 1 ignores this
+    restarter: str = ""  # the node that restarts it for a configuration change
 
 
 @dataclass(frozen=True)
@@ -54,7 +54,7 @@ class MoveGroup:
     group: str
     node: str = ""  # empty: the first other node that can run it
     force: bool = False  # stop it even if it is in use
-    accepts_outage: bool = False  # even if a serving application would not start again; needs format 8
+    accepts_outage: bool = False  # even if a serving application would not start again
 
 
 @dataclass(frozen=True)
@@ -71,7 +71,7 @@ class RestartGroup:
     """Stop an online group, and start it again."""
 
     group: str
-    accepts_outage: bool = False  # even if a serving application would not start again; needs format 8
+    accepts_outage: bool = False  # even if a serving application would not start again
 
 
 @dataclass(frozen=True)
@@ -141,7 +141,7 @@ class OnlineGroups:
 
     nodes: Mapping[str, str]  # group -> OnlineGroup.node
     restarter: str = ""
-    accepts_outage: bool = False  # even if a serving application would not start again; needs format 8
+    accepts_outage: bool = False  # even if a serving application would not start again
 
 
 @dataclass(frozen=True)
@@ -206,7 +206,7 @@ class ApplyConfiguration:
     voters: tuple[str, ...] = ()  # all voters of the new configuration; empty: the same as before
     # The changed groups that stay online, each with all the exclusive resources that it has afterwards.
     live_groups: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
-    # Nodes are added or removed. A leader of the first release cannot judge that, and refuses the request as unknown.
+    # Nodes are added or removed.
     changes_members: bool = False
     release: Release | None = None  # the removed resources that keep running
 
@@ -300,7 +300,7 @@ class ConfirmFence:
 
 @dataclass(frozen=True)
 class RecordFenceFindings:
-    """Apply the difference between two records to a node's fence record. It needs format 5."""
+    """Apply the difference between two records to a node's fence record."""
 
     node: str
     before: FenceRecord
@@ -312,7 +312,7 @@ class RecordFenceFindings:
 
 @dataclass(frozen=True)
 class ChangeRights:
-    """Record grants and revocations. An adoption adds only rights that have no record. It needs format 9."""
+    """Record grants and revocations. An adoption adds only rights that have no record."""
 
     records: tuple[RightRecord, ...]
     is_adoption: bool = False
@@ -320,7 +320,7 @@ class ChangeRights:
 
 @dataclass(frozen=True)
 class RecordPatchRun:
-    """Replace the previous revision of the ledger's patch run. It needs format 6."""
+    """Replace the previous revision of the ledger's patch run."""
 
     run: PatchRun | None
 
@@ -332,7 +332,7 @@ class BeginMaintenance:
     record: MaintenanceRecord | None  # None: missing or unreadable on the wire
     group: str = ""  # or one resource or monitor, as in Cluster.parts
     node: str = ""
-    accepts_outage: bool = False  # even if a serving application would not start again; needs format 8
+    accepts_outage: bool = False  # even if a serving application would not start again
 
 
 @dataclass(frozen=True)

@@ -176,10 +176,9 @@ def list_obstacles(
 
 
 def is_outage_accepted(entry: GroupEntry, ledger: Ledger) -> bool:
-    """Return whether the group may move without some applications. An earlier format cannot record a consent."""
+    """Return whether the group may move without some applications."""
     drain = find_drain(ledger.maintenance, entry.owner or "")
-    has_consent = (entry.state == STOPPING and entry.accepts_outage) or (drain is not None and drain.accepts_outage)
-    return has_consent or not supports(ledger.format, Feature.START_FACTS)
+    return (entry.state == STOPPING and entry.accepts_outage) or (drain is not None and drain.accepts_outage)
 
 
 def manual_objection(group: Group, node: str, nodes: NodeConditions, entry: GroupEntry) -> str | None:

@@ -23,11 +23,10 @@ from sundog.core.replica import data_placement
 from sundog.messages import join, msg
 from sundog.records import dataclass
 
-#: The verdicts on nodes that could run a group. Earlier releases and programs compare them, so they never change.
+#: The verdicts on nodes that could run a group. Programs compare them, so they never change.
 CHOSEN = msg("chosen")
 FITS = msg("fits")
 FITS_LATER = msg("fits, but a preferred node may join yet")
-ELIGIBLE_VERDICTS = (CHOSEN, FITS, FITS_LATER)
 
 #: The codes of the verdicts.
 CODE_CHOSEN = "chosen"
@@ -42,12 +41,8 @@ class Candidate:
     """The verdict on one node for one group."""
 
     node: str
-    verdict: str  # one of ELIGIBLE_VERDICTS, or the printable reason why the node was ruled out
-    stored_code: str = ""  # a leader sends none before format 5
-
-    @property
-    def code(self) -> str:
-        return self.stored_code or _classify_legacy_verdict(self.verdict)
+    verdict: str  # CHOSEN, FITS, FITS_LATER, or the printable reason why the node was ruled out
+    code: str = CODE_EXCLUDED
 
 
 @dataclass(frozen=True)
@@ -72,17 +67,6 @@ class Placement:
         for candidate in self.candidates:
             nodes.setdefault(candidate.verdict, []).append(candidate.node)
         return join_reasons([describe_verdict(names, verdict) for verdict, names in nodes.items()])
-
-
-def is_ready_verdict(verdict: str) -> bool:
-    """Return whether a node with this verdict of an earlier release could run the group, at least on request."""
-    return _classify_legacy_verdict(verdict) != CODE_EXCLUDED
-
-
-def _classify_legacy_verdict(verdict: str) -> str:
-    if verdict.startswith(manual_standbys.ON_REQUEST):
-        return CODE_ON_REQUEST
-    return {CHOSEN: CODE_CHOSEN, FITS: CODE_FITS, FITS_LATER: CODE_FITS_LATER}.get(verdict, CODE_EXCLUDED)
 
 
 def describe_verdict(nodes: Iterable[str], verdict: str) -> str:

@@ -100,13 +100,11 @@ def new_identities(entry: GroupEntry, identities: Mapping[str, str]) -> dict[str
     }
 
 
-def apply_report(
-    entry: GroupEntry, report: GroupReport, current: bool, resets: bool = False, awaits_proofs: bool = False
-) -> GroupEntry:
+def apply_report(entry: GroupEntry, report: GroupReport, current: bool, resets: bool = False) -> GroupEntry:
     """Return the entry after the owner's report. A report from another epoch changes nothing.
 
     `current` means that the owner knew this ledger when it made the report; a report from before a retried stop does
-    not count. `resets` means that an owner resets its host if a stop fails. `awaits_proofs` exempts an unproven stop
+    not count. `resets` means that an owner resets its host if a stop fails. An unproven stop is exempt
     from that, also if an operator has confirmed it since it failed.
     """
     if report.epoch == entry.epoch and report.open_failures not in (None, entry.open_failures):
@@ -135,7 +133,7 @@ def apply_report(
         return replace(entry, state=ONLINE, wanted=ONLINE, target=None).with_causes(aborted)
     if entry.state == STOPPING and report.state == "stop-failed" and current:
         code = codes.STOP_FAILED_RESET if resets else codes.STOP_FAILED
-        if awaits_proofs and report.finding.code == codes.STOP_UNPROVEN:
+        if report.finding.code == codes.STOP_UNPROVEN:
             code = codes.STOP_UNPROVEN
         return replace(entry, state=STOP_FAILED).with_causes(Cause(code, entry.owner or "", detail=report.reason))
     return entry

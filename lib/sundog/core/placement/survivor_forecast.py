@@ -14,7 +14,6 @@ from sundog.config.fields import quoted
 from sundog.config.model import Cluster, DiskHolder, SerialLink
 from sundog.config.schema_shapes import closest_match
 from sundog.config.sections import heartbeat_links
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import ONLINE, Ledger
 from sundog.core.placement.manual_standbys import automatic_nodes
 from sundog.core.vote import quorum_devices, voter_view, voters
@@ -91,14 +90,12 @@ def forecast_outage(
     alive = [name for name in joined if name not in failed]
     electorate = ledger.voters or voters.configured_set(cluster)
     reach = _reachable_nodes(cluster, alive, failed, present)
-    if supports(ledger.format, Feature.FORWARDING) and any(len(peers) < len(alive) for peers in reach.values()):
+    if any(len(peers) < len(alive) for peers in reach.values()):
         lines = {link.name for link in cluster.links.values() if isinstance(link, SerialLink)}
         by_lan = _reachable_nodes(cluster, alive, failed | lines, present)
         reach = {node: peers.union(*(by_lan[peer] for peer in by_lan[node])) for node, peers in reach.items()}
-    linked = []
-    if supports(ledger.format, Feature.LINKED_QUORUMS):
-        votes = _count_votes(cluster, electorate, present, failed, reach)
-        linked = [node for node in alive if len(reach[node]) > 1 and votes[node] >= voters.majority(electorate)]
+    votes = _count_votes(cluster, electorate, present, failed, reach)
+    linked = [node for node in alive if len(reach[node]) > 1 and votes[node] >= voters.majority(electorate)]
     for users in _list_note_users(cluster, ledger, present, failed, alive):
         if any(_has_lan(cluster, node, failed) for node in linked):  # then the others need one too (claim 163)
             users = {node for node in users if node in linked or _has_lan(cluster, node, failed)}

@@ -8,7 +8,6 @@ from sundog.config.fault_tolerance import join_with_conjunction
 from sundog.config.model import Cluster, DiskHolder, Group
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry, Ledger
 from sundog.core.placement import (
     balance,
@@ -141,8 +140,6 @@ def _describe_order(
 ) -> list[str]:
     """Return a note if the quorum would survive these failures in a row, because the first vote is set aside."""
     electorate = ledger.voters or voters.configured_set(cluster)
-    if ledger.voters and not supports(ledger.format, Feature.VOTES_SET_ASIDE):
-        return []
     first = []
     for name in list_dispensable(cluster, electorate):
         if name in failing:

@@ -11,7 +11,6 @@ from dataclasses import replace
 
 from sundog.config.model import ReplicaRoute, ReplicaSpec
 from sundog.core.ledger import formats
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import OFFLINE, STOPPING, GroupEntry, Ledger
 from sundog.core.ledger.replicas import ReplicaRecord
 from sundog.core.messages import replicas
@@ -50,7 +49,7 @@ class LocalReplica:
         self._node = node
         self._run = run
         self._group = group
-        self._format = Feature.REPLICAS
+        self._format = formats.OLDEST
         self._entry = GroupEntry()
         self._record = ReplicaRecord(spec.dataset, spec.max_loss_s)
         self._peers: tuple[str, ...] = ()
@@ -213,7 +212,7 @@ class LocalReplica:
         final = self._final
         status = self._current_status
         final.record_outcome(now, None if status is None else status.final)
-        outdated = self._list_outdated() if supports(ledger.format, Feature.REPEATED_FINAL_ROUNDS) else []
+        outdated = self._list_outdated()
         final.outdated = tuple(node for node in outdated if node in record.final)
         final.delivered = {
             node: guid
@@ -332,7 +331,7 @@ class LocalReplica:
 
     def _measure_lag(self, now: float, node: str) -> StandbyLag:
         acknowledged = self._acknowledged(node)
-        suspended_s = acknowledged.suspended_s if supports(self._format, Feature.SUSPENDED_TIME) else 0.0
+        suspended_s = acknowledged.suspended_s
         lag_s = None if acknowledged.taken_at is None else _round_up(now - acknowledged.taken_at - suspended_s)
         peak_s = _round_up(self._peaks.get(node, 0.0))
         return StandbyLag(lag_s, peak_s, acknowledged.bytes_behind, acknowledged.fault, _round_up(suspended_s))

@@ -8,7 +8,6 @@ from collections.abc import Container, Iterable
 from dataclasses import replace
 
 from sundog.config.model import Cluster
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.forced_quorum_generations import MAX_ABANDONED, Abandonment
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.effects import FormerVote, VoteState
@@ -38,8 +37,7 @@ class FormerGeneration:
             writer: block if block is newest or writer == voting.name else block.with_ledger(None)
             for writer, block in voting.blocks.items()
         }
-        vote = FormerVote(blocks, voting.highest, ledger, voting.roll.distrust, config_digest)
-        self.vote = vote if supports(ledger.format, Feature.ABANDONED_TAKEOVERS) else None
+        self.vote = FormerVote(blocks, voting.highest, ledger, voting.roll.distrust, config_digest)
 
     def note_contact(self, name: str, ledger: Ledger) -> None:
         """Record that a node or a quorum device has been heard, and so may have heard this node."""

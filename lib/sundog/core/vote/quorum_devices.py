@@ -11,7 +11,6 @@ from dataclasses import dataclass, field
 
 from sundog.config._disk_link import MAX_NODES_ON_DISK_LINK
 from sundog.config.model import Timing
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.effects import WriteDisk
 from sundog.core.messages.frames import NO_BALLOT, Ballot, Block
@@ -183,8 +182,6 @@ def _has_advanced(before: Block, now: Block) -> bool:
 
 def list_correspondents(nodes: Collection[str], ledger: Ledger, is_disk: bool) -> Collection[str]:
     """Return the nodes that exchange notes on a quorum device: all, or else the members, if it can serve that many."""
-    if not supports(ledger.format, Feature.DISK_RELAY):
-        return ()
-    limit = MAX_NODES_ON_DISK_LINK if is_disk and supports(ledger.format, Feature.NOTE_SECTIONS) else 2
+    limit = MAX_NODES_ON_DISK_LINK if is_disk else 2
     members = [name for name, member in ledger.members.items() if member.joined]
     return next((names for names in (nodes, members) if len(names) <= limit), ())

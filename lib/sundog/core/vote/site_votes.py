@@ -10,7 +10,6 @@ from dataclasses import replace
 
 from sundog.config.model import Cluster, ZooKeeperHolder
 from sundog.config.site_loss import depends_on_other_site, with_voters
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, Ledger
 from sundog.core.vote import voters
 
@@ -61,11 +60,7 @@ def voting_nodes(cluster: Cluster, site: str, departing: Collection[str] = ()) -
 
 def with_votes_at(cluster: Cluster, ledger: Ledger, site: str) -> Ledger:
     """Return the ledger that gives this site a quorum of its own, with the configured votes if those suffice."""
-    is_needed = (
-        supports(ledger.format, Feature.MOVABLE_VOTES)
-        and site in cluster.sites
-        and depends_on_other_site(cluster, site)
-    )
+    is_needed = site in cluster.sites and depends_on_other_site(cluster, site)
     vote_site = site if is_needed else ""
     return ledger if vote_site == ledger.vote_site else replace(ledger, vote_site=vote_site)
 

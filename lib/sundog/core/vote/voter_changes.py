@@ -16,7 +16,6 @@ from dataclasses import field, replace
 
 from sundog.config._dispensable_votes import list_dispensable
 from sundog.config.model import Cluster
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.voter_locations import NO_LOCATIONS, VoterLocations, build_locations
 from sundog.core.messages.query_replies import Findings
@@ -126,7 +125,7 @@ def next_step(
 def _choose_aside(cluster: Cluster, ledger: Ledger, goal: VoterSet, present: VoterPresence) -> VoterSet:
     """Return the voter of `goal` whose vote is set aside, if any. A silent one that already is stays so."""
     absent = [*without_voters(ledger.set_aside, present.answering), *sorted(present.silent)]
-    if not absent or not supports(ledger.format, Feature.VOTES_SET_ASIDE):
+    if not absent:
         return {}
     dispensable = list_dispensable(cluster, goal)
     return next(({name: goal[name]} for name in absent if name in dispensable), {})
@@ -137,8 +136,6 @@ def with_locations(ledger: Ledger, used: VoterLocations, digest: str) -> Ledger:
 
     Only a leader with the active configuration changes a location that is recorded.
     """
-    if not supports(ledger.format, Feature.VOTER_LOCATIONS):
-        return ledger
     first, second = (used, ledger.locations) if digest == ledger.config_digest else (ledger.locations, used)
     names = ledger.voter_names
     devices = [device for name, device in {**second.devices, **first.devices}.items() if name in names]

@@ -12,7 +12,6 @@ from typing import NamedTuple
 from sundog.config.model import Group
 from sundog.core.cause import codes
 from sundog.core.group.service_verdict import CheckEvidence, Stoppage, Verdict, assess_service
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.messages.service_assessment import ServiceAssessment
 from sundog.daemon._downtime.application_records import ApplicationRecords
 from sundog.daemon._downtime.outage_findings import OwnerContext
@@ -124,8 +123,6 @@ class ApplicationVerdicts:
 
         `stopped_at` is None until the group has run.
         """
-        if not supports(self._owner.daemon.node.ledger.format, Feature.APPLICATION_RECORDS):
-            return
         for name in [name for name in self._meters if name not in self._applications]:
             self._meters.pop(name).finish(now)
         is_idle = self._owner.group_runner.snapshots.latest[self._group].phase == IDLE

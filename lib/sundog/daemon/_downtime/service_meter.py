@@ -5,7 +5,6 @@ from collections.abc import Callable, Sequence
 
 from sundog.config.model import Group
 from sundog.core.group.service_verdict import CheckEvidence
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import STARTING
 from sundog.core.messages.service_assessment import ServiceAssessment
 from sundog.core.recovery.failure_records import check_settings
@@ -14,7 +13,7 @@ from sundog.daemon._downtime.metering import Meter, Record, Sample, State
 from sundog.daemon._downtime.outage_findings import OutageFindings, OwnerContext
 from sundog.daemon.groups._phases import ACTIVE, HELD, IDLE
 from sundog.daemon.groups._snapshots import GroupSnapshot
-from sundog.incident._service_records import DOWN, RUNS, Evidence
+from sundog.incident._service_records import DOWN
 from sundog.incident.entry_fields import SERVICE_UP
 from sundog.journal.writer import Entry
 from sundog.system import host_speed
@@ -142,14 +141,10 @@ class ServiceMeter:
     def _write(self, record: Record) -> None:
         figures = record.figures
         entry = {**self._findings.describe(record), "silent_s": record.silent_s}
-        ledger_format = self._owner.daemon.node.ledger.format
         definition = self._owner.group_runner.snapshots.latest[self._group].group
-        if definition.applications and supports(ledger_format, Feature.APPLICATION_RECORDS):
+        if definition.applications:
             entry["has_applications"] = 1
         if self._write_entry is not None:
             self._write_entry({**entry, "meter": list(figures)})
-        elif supports(ledger_format, Feature.SERVICE_RECORDS):
+        else:
             self._owner.history_recorder.record_evidence({**entry, "meter": list(figures)})
-        elif "fields" in entry:  # earlier releases read these
-            is_unseen = bool(figures.added_s[Evidence.UNSEEN]) if figures.state == DOWN else figures.state == RUNS
-            self._owner.history_recorder.record_evidence({**entry, "unseen": int(is_unseen)})

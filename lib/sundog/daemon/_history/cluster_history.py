@@ -14,12 +14,11 @@ from sundog.core.cause import codes, sentences
 from sundog.core.cause.codes import Cause
 from sundog.core.lead import cluster_stop, journal_entries
 from sundog.core.ledger import maintenance as ledger_maintenance
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger._patch_run import must_be_up
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, STOPPING, GroupEntry, Ledger
 from sundog.core.ledger.replicas import ON_CONSENT, ON_IN_STEP
 from sundog.core.messages.effects import JournalMessage as Line
-from sundog.daemon._history.recent_outages import SETTLE_S, RecentOutages
+from sundog.daemon._history.recent_outages import RecentOutages
 from sundog.incident import entry_fields
 from sundog.incident._stopped_groups import ALL_STOPPED
 from sundog.incident.cluster_clock import ClusterClock
@@ -144,10 +143,9 @@ class HistoryRecorder:
         return max(min([seconds, *resumed]), 0.0)
 
     def record_evidence(self, entry: Entry) -> None:
-        """Record evidence for outages. An owner of an earlier release would never end an outage that it opens."""
-        if supports(self._ledger().format, Feature.OUTAGE_EVIDENCE):
-            age = {} if self._changed_at is None else {"ledger_s": round(self.clock.monotonic() - self._changed_at, 3)}
-            self._write_local({**entry, **age})
+        """Record evidence for outages."""
+        age = {} if self._changed_at is None else {"ledger_s": round(self.clock.monotonic() - self._changed_at, 3)}
+        self._write_local({**entry, **age})
 
     def record_quorum_loss(self, entry: Entry, is_certain: bool) -> None:
         """Record a loss of quorum. It is not certain while an election may only be slow."""
@@ -207,9 +205,9 @@ class HistoryRecorder:
         entry.pop("seq", None)  # its number in this node's journal
         if self._generation:
             entry["generation"] = self._generation
-        if entry["group"] and supports(self._ledger().format, Feature.SERVICE_RECORDS):
+        if entry["group"]:
             entry["metered"] = 1
-        if supports(self._ledger().format, Feature.STOPPED_GROUP_RECORDS) and self.is_stopped(entry["group"]):
+        if self.is_stopped(entry["group"]):
             entry[ALL_STOPPED] = 1
         self._attempts.offer(self.clock.monotonic(), entry)
 
@@ -291,8 +289,6 @@ class HistoryRecorder:
                 self._record_last_round(name)
         for name in sorted(before.maintenance.keys() - after.maintenance.keys()):
             self._resumed[name] = before.maintenance[name], self.clock.reading().seconds
-        if not supports(after.format, Feature.OUTAGE_EVIDENCE):
-            self.outages.log_ended(leads, 0.0)
 
     # ---- the leader
 
@@ -317,8 +313,7 @@ class HistoryRecorder:
             self._report_leader(leader)
         elif now >= self._leader_seen_at + NO_LEADER_DELAY_S:
             self._report_no_leader(now - self._leader_seen_at, waits, speaks)
-        settle_s = SETTLE_S if supports(self._ledger().format, Feature.OUTAGE_EVIDENCE) else 0.0
-        self.outages.log_ended(leader == self._node, settle_s)
+        self.outages.log_ended(leader == self._node)
         if not leader and now >= self._leader_seen_at + _ISOLATION_S:
             self._was_isolated = True
         self._leader_seen_at = now if leader or self._leader_seen_at == float("inf") else self._leader_seen_at

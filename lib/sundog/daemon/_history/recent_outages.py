@@ -35,7 +35,7 @@ class RecentOutages:
     def __init__(self, clock: ClusterClock, log: Callable[..., None]) -> None:
         self._clock = clock
         self._log = log
-        self._started_at = self._leads_since = clock.monotonic()
+        self._leads_since = clock.monotonic()
         self._of_nodes: deque[Entry] = deque(maxlen=_MAX_RECORDS)
         self._of_groups: dict[str, list[Entry]] = {}
         self._due: dict[str, float] = {}  # group -> when it is next examined for outages to log
@@ -55,26 +55,25 @@ class RecentOutages:
         """Return when the group's ledger entry last changed or its owner reported, in seconds since 1970."""
         return max((parse_timestamp(event["time"]) for event in self._of_groups.get(group, ())), default=None)
 
-    def log_ended(self, leads: bool, settle_s: float) -> None:
+    def log_ended(self, leads: bool) -> None:
         """Log each outage that has ended, once. Later evidence can only narrow its bounds.
 
         Any node may be the next leader, so each follows an outage until the history says that it has been logged.
-        Without `settle_s` the history does not say so, and a node relies on the leader of that moment.
         """
         now = self._clock.monotonic()
         self._leads_since = self._leads_since if leads else now
-        is_waiting = now < self._leads_since + settle_s  # a new leader first collects the others' records
+        is_waiting = now < self._leads_since + SETTLE_S  # a new leader first collects the others' records
         for group in [name for name, at in self._due.items() if at <= now][:_GROUPS_PER_CALL]:
             del self._due[group]
             history, outages = self._fold(group)
             recent = [
                 candidate
                 for candidate in outages
-                if candidate.target and self._is_recent(candidate, history[candidate.last], bool(settle_s))
+                if candidate.target and self._is_recent(candidate, history[candidate.last])
             ]
             for outage in (candidate for candidate in recent if not self._is_logged(candidate)):
                 if is_waiting or abs(self._age_s(history[outage.last])) < max(
-                    settle_s, _FIRST_CHECKS_S * outage.awaits_owner
+                    SETTLE_S, _FIRST_CHECKS_S * outage.awaits_owner
                 ):
                     self._due[group] = now + SETTLE_S / (4 if leads else 1)
                 elif not history[outage.last].get("late"):
@@ -85,9 +84,7 @@ class RecentOutages:
             del kept[_MAX_RECORDS // 2 : -_MAX_RECORDS // 2]  # the middle of a very long outage
             self._of_groups[group] = kept
 
-    def _is_recent(self, outage: Outage, last: Entry, knows_logged: bool) -> bool:
-        if not knows_logged:
-            return self._age_s(last) <= min(_RECENT_S, self._clock.monotonic() - self._started_at)
+    def _is_recent(self, outage: Outage, last: Entry) -> bool:
         is_next = outage.began > max(self._logged[outage.group], default="")
         return self._age_s(last) <= (_OVERDUE_S if is_next else _RECENT_S)
 

@@ -3,7 +3,6 @@
 from collections.abc import Callable
 from typing import Any
 
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.daemon._history.cluster_history import HistoryRecorder
 from sundog.daemon.coordinator_interface import Coordinator
@@ -122,12 +121,10 @@ class HistoryFeed:
             fields["unseen"] = 1
         elif not decides:
             is_recent = max(at, self.contacts.leader_since) > now - _WITNESS_WAITS * wait_s
-            is_witness = supports(before.format, Feature.OUTAGE_EVIDENCE) and is_recent
-            fields["witness" if is_witness else "unseen"] = 1
-        if supports(before.format, Feature.SERVICE_RECORDS):
-            # Another owner may have served until the end of its lease, or until its host has booted again.
-            down_s = max((heard_s - wait_s) * decides, self.contacts.find_replaced_s(owner, entry.boot_id, now))
-            fields["down_s"] = round(now - began_at if owner == self._daemon.name else down_s, 3)
+            fields["witness" if is_recent else "unseen"] = 1
+        # Another owner may have served until the end of its lease, or until its host has booted again.
+        down_s = max((heard_s - wait_s) * decides, self.contacts.find_replaced_s(owner, entry.boot_id, now))
+        fields["down_s"] = round(now - began_at if owner == self._daemon.name else down_s, 3)
         return fields
 
     def check_leader(self, now: float) -> None:

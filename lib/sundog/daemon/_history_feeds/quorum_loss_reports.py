@@ -6,7 +6,6 @@ The ledger cannot change without a leader, so it says neither. incident/quorum_l
 from typing import Protocol
 
 from sundog.core.lead import cluster_stop
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import ONLINE, STOPPING, GroupEntry
 from sundog.core.vote import voters
 from sundog.daemon._history.cluster_history import HistoryRecorder
@@ -79,7 +78,7 @@ class QuorumLossReporter:
         member = ledger.members.get(self._daemon.name)
         is_member = member is not None and member.joined
         is_planned = self._daemon.is_shutting_down or cluster_stop.is_stopped(ledger)
-        return is_member and supports(ledger.format, Feature.QUORUM_LOSS_REPORTS) and not is_planned
+        return is_member and not is_planned
 
     def _has_stopped(self, entry: GroupEntry, now: float) -> bool:
         """Return whether the group's owner has rebooted, or is silent after the end of every lease."""

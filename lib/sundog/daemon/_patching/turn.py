@@ -281,8 +281,6 @@ class Turn:
         If a second resource stays down, the update itself is suspect.
         """
         self._raise_if_interrupted()
-        if not supports(self._daemon.node.ledger.format, Feature.PATCH_UPDATE_ERRORS):
-            raise error
         changes: dict[str, Any] = {"download_error": self._run.download_error or truncate_reason(error.what)}
         labels = [f"{group.name}.{name}" for name in group.applications_by_resource.get(resource.name, ())]
         ranks = rank_troubled_services(self._control.status())
@@ -300,8 +298,6 @@ class Turn:
             return bool(load_type(resource.type).prepare_update(self._host, resource.params))
         except SundogError as error:
             self._raise_if_over()
-            if not supports(self._daemon.node.ledger.format, Feature.PATCH_DOWNLOAD_ERRORS):
-                raise
             first = self._run.download_error or truncate_reason(error.what)
             self._record(download_error=first, attempts=self._run.attempts)
             return False
@@ -400,12 +396,10 @@ class Turn:
     def _list_harmed(self, status: ClusterStatus) -> dict[str, str]:
         """Return the groups that should move back, because the drain has cost them an application. Each has a reason.
 
-        An attach may update a zone, so that it boots on no older host. The leader refuses such a move only if the
-        format has start facts, and only once that zone has passed a health check.
+        An attach may update a zone, so that it boots on no older host. The leader refuses such a move only once
+        that zone has passed a health check.
         """
         ledger = self._daemon.node.ledger
-        if not supports(ledger.format, Feature.START_FACTS):
-            return {}
         return {
             name: reason
             for name, reason in find_failed_applications(status, self._run.baseline).items()

@@ -72,7 +72,7 @@ class ZoneEditWatch:
         daemon = self._daemon
         for group in daemon.rollout.cluster.groups if any(self._is_edited.values()) else ():
             for found in self._list_findings(group):
-                yield describe_zone_edit(group, daemon.name, found, daemon.node.ledger)
+                yield describe_zone_edit(group, daemon.name, found)
 
     def _list_zones(self, name: str) -> list[Resource]:
         group = self._daemon.rollout.cluster.groups.get(name)

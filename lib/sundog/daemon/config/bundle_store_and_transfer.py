@@ -207,10 +207,10 @@ class BundleServer:
             return
         try:
             digest, stream = await self._limiter.authenticate(peer_address(writer), self._read_request(reader, writer))
-            if digest == REQUEST and stream is not None and self.requests is not None:
+            if digest == REQUEST and self.requests is not None:
                 await self._serve_requests(stream)
-            elif await self.can_encrypt():
-                await self._send_bundle(digest, stream.write if stream else _cleartext_writer(writer))
+            else:
+                await self._send_bundle(digest, stream.write)
         except asyncio.CancelledError:
             pass  # The daemon is exiting. Some Python versions would report a cancelled client as an error.
         except (TimeoutError, OSError, asyncio.IncompleteReadError, SundogError):
@@ -227,11 +227,8 @@ class BundleServer:
 
     async def _read_request(
         self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter
-    ) -> tuple[bytes, node_tls.TlsStream | None]:
-        """Authenticate a client. Return the requested digest and the TLS stream, which is None without TLS.
-
-        Raises FetchFailed.
-        """
+    ) -> tuple[bytes, node_tls.TlsStream]:
+        """Authenticate a client. Return the requested digest and the TLS stream. Raises FetchFailed."""
         certificate = await asyncio.shield(self._certificate_future())
         challenge = (
             runtime.current().random_bytes(node_tls.SIZE) if certificate is None else node_tls.build_challenge(self.key)
@@ -239,7 +236,7 @@ class BundleServer:
         writer.write(challenge)
         digest = await self._read_signed_digest(reader, challenge)
         if certificate is None or digest != node_tls.TLS_REQUEST:
-            return digest, None  # a node of an earlier version
+            raise FetchFailed(msg("the connection is not encrypted"))
         stream = await node_tls.accept_tls(reader, writer, certificate, self.key, challenge)
         return await self._read_signed_digest(stream, b"client", challenge, certificate.der), stream
 
@@ -290,14 +287,6 @@ def _transfer_timeout_s(size: int) -> float:
     return _TIMEOUT_S + size / _MIN_BYTES_PER_S
 
 
-def _cleartext_writer(writer: asyncio.StreamWriter) -> WriteFunction:
-    async def write(text: bytes) -> None:
-        writer.write(text)
-        await writer.drain()
-
-    return write
-
-
 async def fetch_bundle(addresses: list[tuple[str, int]], key: bytes, digest: str) -> Bundle:
     """Fetch the bundle with this digest from the first address that has it. Raises FetchFailed."""
     reason = msg("the node has no address on a shared heartbeat link")
@@ -323,14 +312,12 @@ async def _fetch_from(address: str, port: int, key: bytes, digest: bytes) -> byt
 
 async def _request_bundle(
     reader: asyncio.StreamReader, writer: asyncio.StreamWriter, key: bytes, digest: bytes
-) -> tuple[asyncio.StreamReader | node_tls.TlsStream, int]:
+) -> tuple[node_tls.TlsStream, int]:
     """Request a bundle. Return the stream to read it from, and its size in bytes."""
-    stream: asyncio.StreamReader | node_tls.TlsStream | None = reader
     challenge = await reader.readexactly(node_tls.SIZE)
-    if node_tls.is_tls_offered(key, challenge):
-        stream = await node_tls.request_tls(reader, writer, key, challenge, digest)
-    else:  # a node of an earlier version
-        writer.write(digest + node_tls.build_proof(key, challenge, digest))
+    if not node_tls.is_tls_offered(key, challenge):
+        raise FetchFailed(msg("the server has a different cluster key, or no openssl"))
+    stream = await node_tls.request_tls(reader, writer, key, challenge, digest)
     if stream is None:
         raise FetchFailed(msg("the server has a different cluster key"))
     size = int.from_bytes(await stream.readexactly(4), "big")

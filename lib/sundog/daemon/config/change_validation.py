@@ -2,18 +2,16 @@
 
 from dataclasses import replace
 
+from sundog._interfaces.resource_type import load_type
 from sundog.config import share_access, shared_pools, size_limits
 from sundog.config.diff import ConfigDiff
 from sundog.config.model import Cluster, DiskHolder, PassiveHolder, ZooKeeperHolder
 from sundog.config.smf_values import length_problem
 from sundog.core.lead import ledger_size
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.vote import voters
 from sundog.daemon.config.heartbeat_change_checks import LinkStates, check_heartbeat_change
 from sundog.daemon.config.version_compatibility import (
-    check_live_keys,
-    check_notation_is_kept,
     check_readable_by_all_nodes,
 )
 from sundog.errors import ConfigProblem, SundogError
@@ -63,12 +61,11 @@ def validate_change(
             msg("disable the coordinator on every node, which stops all groups; install the file, and enable it again"),
         )
     _check_smf_value_lengths(new, active)
-    check_size_limits(new, active, ledger)
+    check_size_limits(new, active)
     ledger_size.check_room(new, active, ledger, measure_ledger)
     check_readable_by_all_nodes(new, ledger, active)
     share_access.require_access_lists(new, active)
     check_live_keys(new, ledger, active)
-    check_notation_is_kept(new, ledger, active)
     shared_pools.check_change(active, new)
     check_heartbeat_change(active, new, change, ledger, link_states)
     _check_quorum_device_names(active, new, ledger)
@@ -150,15 +147,10 @@ def _is_moved(old: PassiveHolder, new: PassiveHolder, nodes: list[str]) -> bool:
     return old != new and not isinstance(old, ZooKeeperHolder)
 
 
-def check_size_limits(new: Cluster, old: Cluster, ledger: Ledger) -> None:
+def check_size_limits(new: Cluster, old: Cluster) -> None:
     """Enforce the size limits that `parse` cannot apply, because they depend on the running cluster."""
     after, before = (size_limits.all_texts(config.source, config.files) for config in (new, old))
     size_limits.require_total_fits(after, before)
-    if supports(ledger.format, Feature.LARGE_CONFIGURATIONS):
-        return
-    refusal = size_limits.refusal_for_old_versions(after, before)
-    if refusal is not None:
-        raise refusal
 
 
 def _check_smf_value_lengths(new: Cluster, old: Cluster) -> None:
@@ -176,3 +168,19 @@ def _check_smf_value_lengths(new: Cluster, old: Cluster) -> None:
                 )
                 if problem is not None:
                     raise ConfigProblem(*problem)
+
+
+def check_live_keys(new: Cluster, ledger: Ledger, active: Cluster) -> None:
+    """Raise ConfigProblem if a change of a live key depends on something that the owner has not recorded."""
+    for name in active.groups.keys() & new.groups.keys():
+        after = {resource.name: resource for resource in new.groups[name].resources}
+        known = ledger.groups[name].identities if name in ledger.groups else {}
+        for old in active.groups[name].resources:
+            changed = after.get(old.name, old)
+            if changed.type != old.type or not hasattr(old.params, "live_keys"):
+                continue
+            keys = [key for key in old.params.live_keys() if getattr(old.params, key) != getattr(changed.params, key)]
+            path = f"groups.{name}.resources.{old.name}"
+            problem = load_type(old.type).check_live_change(old.params, changed.params, known) if keys else None
+            if problem is not None:
+                raise ConfigProblem(msg("{key}: {error}", key=path, error=problem.what), problem.remedy)

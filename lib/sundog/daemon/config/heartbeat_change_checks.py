@@ -10,8 +10,6 @@ from sundog.config.diff import ConfigDiff
 from sundog.config.model import Cluster
 from sundog.config.sections import heartbeat_links
 from sundog.core.lead.link_health import UP
-from sundog.core.lead.maintenance import VERSION_REFUSAL
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import Ledger
 from sundog.errors import ConfigProblem
 from sundog.messages import msg
@@ -22,13 +20,6 @@ LinkStates = Callable[[str], Mapping[str, str]]  # peer -> link -> state of the 
 def check_heartbeat_change(old: Cluster, new: Cluster, change: ConfigDiff, ledger: Ledger, states: LinkStates) -> None:
     """Raise ConfigProblem if a node with the new configuration might lose contact with a node that has the old."""
     sections = ", ".join(change.heartbeat_sections)
-    if sections and not supports(ledger.format, Feature.HEARTBEAT_CHANGES):
-        raise ConfigProblem(
-            msg(
-                "{sections}: cannot change while the cluster runs until all nodes have this version", sections=sections
-            ),
-            VERSION_REFUSAL[1],
-        )
     if sections and ledger.chosen_alone_by:
         raise ConfigProblem(
             msg(

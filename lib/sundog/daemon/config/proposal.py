@@ -1,27 +1,19 @@
 """Stores an operator's configuration on this node, and asks the leader to activate it."""
 
-from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Awaitable, Callable, Coroutine, Mapping
 from dataclasses import replace
 from typing import Any
 
-from sundog.config.diff import ConfigDiff, diff
-from sundog.config.load import parse
-from sundog.config.membership_edits import with_node_retired
+from sundog.config.diff import ConfigDiff
 from sundog.config.model import Cluster
-from sundog.core.cause import codes
-from sundog.core.group import exclusive_resources
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger._release import Release
 from sundog.core.ledger.ledger import Ledger
-from sundog.core.messages.requests import ApplyConfiguration, LeaderRequest, VacateNodes
+from sundog.core.messages.requests import ApplyConfiguration, LeaderRequest
 from sundog.core.vote import voters
 from sundog.daemon.config.bundle_store_and_transfer import (
     Bundle,
     BundleStore,
 )
-from sundog.daemon.config.change_validation import check_size_limits
-from sundog.errors import ConfigProblem, NotPermitted
 from sundog.json_types import Answer
 from sundog.messages import msg
 
@@ -51,25 +43,6 @@ class ConfigProposer:
         release = self._ledger().release
         self._bundles.prune(keep={active_digest, release.base_digest if release else "", *self._proposed})
 
-    async def propose_removal_step(self, active: Cluster, types: Mapping[str, type], leaving: Sequence[str]) -> Answer:
-        """Propose the active configuration, with the nodes in `leaving` stripped of their groups and votes."""
-        text = active.source
-        for name in leaving:
-            text = with_node_retired(text, name)
-        intermediate = parse(text, name="cluster.yaml", types=types, files=active.files)
-        check_size_limits(intermediate, active, self._ledger())
-        change = diff(active, intermediate)
-        answer = await self.propose(
-            active,
-            intermediate,
-            change,
-            Bundle(intermediate.source, intermediate.files),
-            exclusive_resources.live_groups(change, intermediate, self._ledger()),
-        )
-        with suppress(NotPermitted):  # a leader of the first release moves the groups without a request
-            await self._request_leader(VacateNodes(tuple(leaving)))
-        return answer
-
     async def propose(
         self,
         active: Cluster,
@@ -94,7 +67,7 @@ class ConfigProposer:
             bundle.digest, change.removed + change.changed, live_groups=extends, release=release
         )
         if change.coming or change.going:
-            reply = await self._request_membership_change(
+            reply = await self._request_leader(
                 replace(request, nodes=tuple(new.nodes), voters=voter_names, changes_members=True)
             )
         else:
@@ -109,14 +82,3 @@ class ConfigProposer:
             "text": msg("{text}; {change}", text=reply["text"], change=shown or change),
             "version": version,
         }
-
-    async def _request_membership_change(self, request: ApplyConfiguration) -> Answer:
-        try:
-            return await self._request_leader(request)
-        except NotPermitted as error:
-            if supports(self._ledger().format, Feature.MEMBERSHIP_CHANGES) or error.code != codes.UNKNOWN_GROUP:
-                raise
-            raise ConfigProblem(
-                msg("nodes cannot be added or removed while the leader runs an earlier version of Sundog"),
-                msg("upgrade the other nodes first"),
-            ) from error

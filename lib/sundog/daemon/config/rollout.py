@@ -12,7 +12,7 @@ here, and their instances are retried with a growing delay.
 import asyncio
 import contextlib
 import os
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping
 from concurrent.futures import Executor
 from functools import partial
 
@@ -24,7 +24,6 @@ from sundog.config.offline_change import concerns_one_node
 from sundog.config.sections import heartbeat_links
 from sundog.control.client import STOP_COMMAND
 from sundog.core.group import exclusive_resources
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger._release import Release
 from sundog.core.ledger.ledger import STOPPING, Ledger
 from sundog.core.messages.effects import FetchConfig
@@ -297,9 +296,6 @@ class ConfigRollout:
         await self.save_to_history()
         return bundle
 
-    async def propose_removal_step(self, leaving: Sequence[str]) -> Answer:
-        return await self._proposer.propose_removal_step(self.cluster, self.types, leaving)
-
     async def propose(
         self,
         new: Cluster,
@@ -441,9 +437,10 @@ class ConfigRollout:
         while self._is_stopping_for_release():
             await asyncio.sleep(host_speed.scale(_POLL_S))
         active = set(self.group_runner.active())
-        live = change.changed if supports(self.ledger().format, Feature.LIVE_RESOURCE_REMOVAL) else change.extended
         extended = {
-            name for name in active.intersection(live) if exclusive_resources.holds_all(self.ledger(), new.groups[name])
+            name
+            for name in active.intersection(change.changed)
+            if exclusive_resources.holds_all(self.ledger(), new.groups[name])
         }
         replaced = [name for name in change.removed + change.changed if name not in extended]
         running = [name for name in replaced if name in active]

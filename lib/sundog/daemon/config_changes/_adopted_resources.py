@@ -6,9 +6,6 @@ from typing import Protocol
 
 from sundog._interfaces.resource_type import ResourceType, load_type
 from sundog.config.model import Cluster, Resource
-from sundog.control.operation_table import UNKNOWN_OP
-from sundog.core.cause import legacy
-from sundog.core.group import readiness
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.config_changes import additions
 from sundog.daemon.config_changes._kept_resources import list_missing, names_in_group
@@ -55,17 +52,9 @@ async def find_adopted(daemon: AdoptionContext, plan: ChangePlan) -> list[str]:
         daemon.peers.ask_all({"op": "adoptable", **texts}, daemon.peers.up(), timeout_s),
     )
     found = [path for reply in (own, *replies.values()) for path in reply.get("resources", ())]
-    # An earlier release tells this only as a part of its full check.
-    earlier = [node for node, reply in replies.items() if _is_from_earlier_release(reply)]
-    checks = await daemon.peers.ask_all({"op": "check", **texts}, earlier, timeout_s)
-    problem = additions.refuse_unless_clear(new_resources, {**replies, **checks, daemon.name: own})
+    problem = additions.refuse_unless_clear(new_resources, {**replies, daemon.name: own})
     if problem is not None:
         raise problem
-    for reply in checks.values():
-        for group, findings in reply.get("check", {}).get("findings", {}).items():
-            found += [
-                f"{group}.{finding['resource']}" for finding in findings if finding["code"] == readiness.ADOPTABLE
-            ]
     return sorted(added.keys() & found)
 
 
@@ -123,7 +112,3 @@ def _list_adoptable(old: Cluster, new: Cluster) -> dict[str, Resource]:
         and load_type(resource.type).defines(ResourceType.find_activity)
         and path not in replicas
     }
-
-
-def _is_from_earlier_release(reply: Answer) -> bool:
-    return bool(reply.get("older")) or legacy.refusal_code(reply.get("code", ""), reply.get("error", "")) == UNKNOWN_OP

@@ -4,7 +4,6 @@ from collections.abc import Mapping
 from contextlib import suppress
 from functools import partial
 
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.placement import _start_outlook
 from sundog.core.placement.constraints import NodeConditions
 from sundog.daemon.config_changes import impact, target_checks
@@ -19,7 +18,7 @@ from sundog.messages import join, msg
 
 async def describe_outages(daemon: PreflightContext, plan: ChangePlan, hosts: Mapping[str, NodeCheckResult]) -> str:
     """Check the affected groups afresh, and name those applications. `hosts` have checked the change itself."""
-    if not hosts or not supports(plan.ledger.format, Feature.START_FACTS):
+    if not hosts:
         return ""
     with suppress(NotPermitted):  # without a leader, the change is refused anyway
         if stopping := await _list_restarts(daemon, plan, await query_conditions(daemon)):

@@ -7,7 +7,6 @@ from sundog.config._next_boot import annotate_files
 from sundog.config.diff import resources_to_stop
 from sundog.config.model import Cluster
 from sundog.config.zone_config_field import ZoneDescription
-from sundog.core.ledger._features import Feature, supports
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.config_changes.impact import owner
 from sundog.daemon.config_changes.plan import ChangePlan
@@ -22,8 +21,6 @@ async def prepare_files(
 
 def list_deferrable_zones(plan: ChangePlan) -> list[str]:
     """Return GROUP.RESOURCE for each running zone that the change restarts, unless it is left for the next boot."""
-    if not supports(plan.ledger.format, Feature.ZONE_FILE_MEANING):
-        return []
     deferred: Cluster = replace(plan.new, files=annotate_files(plan.old, plan.new, is_deferred=True))
     zones = []
     for name in plan.diff.changed:

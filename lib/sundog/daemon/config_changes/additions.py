@@ -11,7 +11,6 @@ from typing import NamedTuple
 from sundog.config.model import Cluster, Resource
 from sundog.core.cause.state_words import describe_check_remedy
 from sundog.core.lead._releases import identify_released
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import NEW_ENTRY, Ledger
 from sundog.daemon.config_changes._kept_resources import list_missing
 from sundog.errors import ConfigProblem
@@ -72,8 +71,6 @@ def _is_edited(old: Cluster, group: str, resource: Resource) -> bool:
 
 def refuse_if_absent(additions: list[Addition], ledger: Ledger) -> ConfigProblem | None:
     """Return the refusal of the change if one of the hosts has left the cluster, and is not known to be off."""
-    if not supports(ledger.format, Feature.POWER_ON_RETRIES):
-        return None  # the ledger could not keep an operator's confirmation
     # A stray may have left its group since the report, and come back under another name.
     with_strays = sorted({stray.node for entry in ledger.groups.values() for stray in entry.strays})
     for addition in additions:

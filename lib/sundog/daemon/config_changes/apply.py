@@ -59,8 +59,7 @@ def _refuse_if_blocked(groups: Collection[str], ledger: Ledger) -> None:
 class ConfigChange:
     """Carries out a plan, which must be up to date. Raises SundogError if the plan is refused.
 
-    `stop` allows groups and resources to stop for the change. `in_steps` is `NodeRemoval.in_steps`. `undone` is the
-    change that this one rolls back.
+    `stop` allows groups and resources to stop for the change. `undone` is the change that this one rolls back.
     """
 
     def __init__(
@@ -68,7 +67,6 @@ class ConfigChange:
         daemon: ChangeContext,
         plan: ChangePlan,
         stop: bool,
-        in_steps: bool = False,
         undone: "ConfigChange | None" = None,
         is_rollback: bool = False,
     ) -> None:
@@ -89,13 +87,10 @@ class ConfigChange:
             refusal = operator_requests.refuse_if_active(plan.groups_to_stop, ledger)
         if refusal is not None:
             raise ConfigProblem(refusal.text, refusal.remedy)
-        # With a leader of an earlier version, nodes first give up their groups through an intermediate configuration
-        # that stops nothing else.
-        self._is_removal_step = in_steps and bool(plan.busy_nodes())
-        self._released = {} if self._is_removal_step else plan.list_releases()
+        self._released = plan.list_releases()
         self._is_rollback = is_rollback
         groups_to_restart: list[str] = []
-        if stop and not self._is_removal_step:
+        if stop:
             if plan.refusal is not None:
                 raise plan.refusal
             if undone is None:  # nobody repeats an automatic rollback, so it waits for a reset to end the group
@@ -119,7 +114,7 @@ class ConfigChange:
         """
         old = self.plan.old
         new = self.plan.new
-        impacts = [] if self._is_removal_step else await in_thread(self.daemon.loop, partial(self.plan.impacts, {}))
+        impacts = await in_thread(self.daemon.loop, partial(self.plan.impacts, {}))
         affected = [
             effect.group
             for effect in impacts
@@ -149,13 +144,7 @@ class ConfigChange:
             self.adopted = await find_adopted(daemon, self.plan)
             await self.verification.begin(self.plan.base or 0)
             await restart.stop(later=self._released)
-            reply = await submit(
-                daemon.rollout,
-                self.plan,
-                in_steps=self._is_removal_step,
-                stops_later=self._may_stop and self._is_removal_step,
-                release=release if self._released else None,
-            )
+            reply = await submit(daemon.rollout, self.plan, release if self._released else None)
         except SundogError as error:
             # The leader may have accepted a request whose reply is lost.
             restart.forget([name for name in self._released if not daemon.node.ledger.groups[name].restarter])
@@ -169,7 +158,7 @@ class ConfigChange:
                 ),
             )
             raise
-        if self.plan.new.digest != previous_digest and not reply.get("leaving"):
+        if self.plan.new.digest != previous_digest:
             origin = origin._replace(adopted=" ".join(self.adopted))
             await version_list_sync.record_version(daemon, reply["version"], self.plan.new.digest, str(shown), origin)
         return reply
@@ -238,8 +227,7 @@ class ConfigChange:
         """
         groups = (*self.plan.resources_to_stop, *self._released)
         stopping = {name: self.plan.resources.list_stopped(name) for name in groups}
-        for name in () if self._is_removal_step else stopping:
-            resources = stopping[name]
+        for name, resources in stopping.items():
             if not resources:
                 continue
             blockers = await group_request_preview.blockers_on_node(

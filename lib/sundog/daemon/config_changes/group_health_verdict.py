@@ -1,7 +1,7 @@
 """Decides from the status of a group's owner whether a configuration change may stay. All functions are pure.
 
 Only the owner's verdict makes a group healthy. The single results add what no verdict can tell: whether this change is
-to blame, and how long a check may still take. An earlier release reports only those.
+to blame, and how long a check may still take.
 """
 
 from collections.abc import Iterator, Mapping
@@ -9,7 +9,6 @@ from typing import Any, NamedTuple
 
 from sundog.config.model import Group
 from sundog.core.cause.codes import CHECK_PENDING, CHECKS_NOT_RUNNING, Cause
-from sundog.core.cause.legacy import is_unverified
 from sundog.core.cause.sentences import render_cause
 from sundog.core.group import service_verdict
 from sundog.core.messages.check_result import BAD, GOOD, UNKNOWN
@@ -158,7 +157,7 @@ def _evaluate_check(group: Group, name: str, row: OwnerStatus, online_s: float, 
         is_rare = watch.every_s > STARTUP_GRACE_S and not watch.retry_settings
         if row["said"] or is_rare and online_s >= STARTUP_GRACE_S:
             return GroupHealth()
-    if monitor is not None and is_unverified(row):
+    if monitor is not None and row.get("unverified"):
         tries_s = min((monitor.tries - 1) * monitor.watch.every_s, _NEW_MONITOR_GRACE_S)
         tries_s = max(tries_s, monitor.watch.tolerance_s(monitor.tries))
         if row["for_s"] >= tries_s and (not has_started or online_s >= monitor.start_wait_s):

@@ -7,21 +7,17 @@ from graphlib import TopologicalSorter
 from typing import Any, Protocol
 
 from sundog.config.model import Cluster, Group
-from sundog.control.replies.groups import GroupExplanation
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.lead import maintenance
 from sundog.core.lead._dry_run import forecast_request
-from sundog.core.ledger._features import Feature, supports
-from sundog.core.ledger._node_readiness import decode_by_node
 from sundog.core.ledger.ledger import STOP_FAILED, Ledger
 from sundog.core.ledger.maintenance import find_suspension
-from sundog.core.messages.replicas import LocalCopy
 from sundog.core.messages.requests import GroupRequest, MoveGroup, OfflineGroup, OnlineGroup, RestartGroup
 from sundog.core.placement.constraints import assume_consent, assume_drained
 from sundog.core.placement.dependent_stops import propagate_stops
 from sundog.core.placement.forecast import run_forecast
-from sundog.core.placement.group_placement import NodeConditions, conditions_from_ledger, is_ready_verdict, place_group
+from sundog.core.placement.group_placement import NodeConditions, place_group
 from sundog.core.placement.node_load import LoadIndex
 from sundog.daemon.config_changes import past_versions_and_durations
 from sundog.daemon.config_changes.impact import list_wanted_resources, owner
@@ -29,8 +25,6 @@ from sundog.daemon.config_changes.past_versions_and_durations import PastVersion
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups._stop.stop_checks import CHECK_TIMEOUT_S, StopChecker, describe_unchecked
 from sundog.daemon.groups.execution import GroupRunner
-from sundog.daemon.replication.component import ReplicationComponent
-from sundog.daemon.replication.translation import copies_for_core
 from sundog.daemon.status import forecast_inputs
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
@@ -53,26 +47,18 @@ class BlockerContext(Coordinator, Protocol):
 
 class PreviewContext(BlockerContext, PastVersionContext, Protocol):
     forecast_lock: asyncio.Lock
-    replication: ReplicationComponent
-
-    async def explain(self, group: str) -> GroupExplanation: ...
 
 
 async def preview_request(
     daemon: PreviewContext, group: Group, request: str, node: str, accepts_outage: bool = False
 ) -> PreviewFields:
     """Preview a request by running the leader's rules on this node's ledger, with the leader's view of the nodes."""
-    if forecast_inputs.can_query_conditions(daemon):
-        nodes = await forecast_inputs.query_conditions(daemon, group.name)
-    else:
-        nodes = await _read_legacy_conditions(daemon, group.name)
+    nodes = await forecast_inputs.query_conditions(daemon, group.name)
     cluster = daemon.rollout.cluster
     ledger = daemon.node.ledger
     if cluster.groups.get(group.name) is not group:
         raise SundogError(msg("the configuration has just changed"), msg("try again"))
     source = owner(ledger, group.name)
-    if group.replica is not None and not supports(ledger.format, Feature.SHARED_CONDITIONS):
-        nodes = replace(nodes, copies={group.name: _read_legacy_copies(daemon, group)})
     nodes = assume_consent(nodes, accepts_outage)
     asked = _group_request(request, group.name, node)
     async with daemon.forecast_lock:
@@ -112,23 +98,6 @@ async def _require_owners_in_reach(daemon: PreviewContext, ledger: Ledger, stopp
                 ),
                 msg("repair a heartbeat link, or run the command on {node}", node=node),
             )
-
-
-async def _read_legacy_conditions(daemon: PreviewContext, group: str) -> NodeConditions:
-    """Derive the conditions from the verdicts on one group, which a leader of format 1 gives too."""
-    candidates = (await daemon.explain(group))["candidates"]
-    not_ready = {
-        candidate["node"]: {group: candidate["verdict"]}
-        for candidate in candidates
-        if not is_ready_verdict(candidate["verdict"])
-    }
-    return conditions_from_ledger(daemon.rollout.cluster, daemon.node.ledger, decode_by_node(not_ready))
-
-
-def _read_legacy_copies(daemon: PreviewContext, group: Group) -> dict[str, LocalCopy]:
-    """Return the copies that the members have reported to this node. The leader sends none before format 7."""
-    known = {node: daemon.replication.knowledge(group.name, node) for node in group.nodes if node in daemon.members()}
-    return copies_for_core({node: knowledge.copy for node, knowledge in known.items() if knowledge.report is not None})
 
 
 def _group_request(name: str, group: str, node: str) -> GroupRequest:

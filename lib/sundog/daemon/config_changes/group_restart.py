@@ -14,7 +14,6 @@ from sundog.config import start_stop_timeouts
 from sundog.config.model import Cluster
 from sundog.core.cause import codes
 from sundog.core.cause.state_words import describe_group_state
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STOP_FAILED, GroupEntry
 from sundog.core.ledger.maintenance import find_failover_block
 from sundog.core.messages.requests import (
@@ -222,12 +221,9 @@ class GroupRestart:
                 node = ""
 
     async def _request_batch(self, batch: BatchRequest, groups: Collection[str]) -> list[str]:
-        """Send one request for all groups.
-
-        Return those that need a request each: all, if the leader has an earlier version.
-        """
+        """Send one request for all groups. Return those that need a request each."""
         daemon = self._daemon
-        if len(groups) > 1 and supports(daemon.node.ledger.format, Feature.BATCH_REQUESTS):
+        if len(groups) > 1:
             with suppress(NotPermitted):
                 reply = await daemon.request(batch)
                 return [name for name in groups if name in reply.get("verdicts", groups)]

@@ -16,7 +16,6 @@ from sundog.config.diff import resources_to_stop
 from sundog.config.fault_tolerance import missed_removal_warnings
 from sundog.config.model import Cluster, Group, Monitor, Resource, ZooKeeperHolder
 from sundog.config.risks import find_missing_tie_breaker
-from sundog.core.cause import legacy
 from sundog.core.group import readiness
 from sundog.core.group.readiness import Finding
 from sundog.core.lead import cluster_stop
@@ -196,12 +195,8 @@ def _add_findings(result: NodeCheckResult, group: str, findings: Sequence[Findin
 
 
 def _read_findings(result: NodeCheckResult, group: Group) -> list[Finding]:
-    """Return a node's findings for a group, whatever release the node runs."""
-    if "findings" in result:
-        return list(map(readiness.read_finding, result["findings"].get(group.name, ())))
-    lacks = result.get("lacks", {group.name: legacy.warnings_about(group.name, result["warnings"])})
-    names = [resource.name for resource in group.resources]
-    return [readiness.read_sentence(text, resources=names) for text in lacks.get(group.name, ())]
+    """Return a node's findings for a group."""
+    return list(map(readiness.read_finding, result.get("findings", {}).get(group.name, ())))
 
 
 async def run_checks(
@@ -331,7 +326,7 @@ def _refuse_unstartable_groups(daemon: NodeCheckContext, new: Cluster, results: 
             ]
             first["errors"] += [
                 msg("group {name} could start on none of its nodes: {missing}", name=name, missing=missing)
-                for missing in lacking or [""]  # a node of an earlier release may give no reason
+                for missing in lacking or [""]
             ]
 
 

@@ -13,7 +13,6 @@ from sundog.config import start_stop_timeouts
 from sundog.config.diff import ConfigDiff
 from sundog.config.model import Cluster
 from sundog.core.lead import node_removal, operator_requests
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import STARTING, STOPPING, Ledger
 from sundog.core.messages.requests import CancelRemoval, PrepareRemoval
 from sundog.core.vote import voters
@@ -32,22 +31,6 @@ _RENEW_S = 1.0
 
 class RemovalContext(Coordinator, Protocol):
     rollout: ConfigRollout
-
-
-async def has_current_leader(daemon: RemovalContext) -> bool:
-    """Return whether the leader's version supports node removal and replacement.
-
-    Raises NotPermitted without a leader.
-    """
-    if supports(daemon.node.ledger.format, Feature.NODE_REPLACEMENT):
-        return True
-    try:
-        await daemon.request(CancelRemoval())
-    except NotPermitted:
-        if daemon.node.leader is None:
-            raise
-        return False
-    return True
 
 
 def check_fenced(going: Sequence[str], ledger: Ledger) -> None:
@@ -80,14 +63,11 @@ class NodeRemoval:
         self._daemon = daemon
         self._new = new
         self._removed_nodes = change.going
-        #: A leader of an earlier version needs an intermediate configuration, which plan.submit proposes.
-        self.in_steps = False
         self._renewal_task: asyncio.Future[None] | None = None
         self._stopped: tuple[str, ...] = ()
         self._requested = False
 
     async def __aenter__(self) -> "NodeRemoval":
-        self.in_steps = bool(self._removed_nodes) and not await has_current_leader(self._daemon)
         return self
 
     async def __aexit__(self, *_: object) -> None:
@@ -101,7 +81,7 @@ class NodeRemoval:
 
         Return an empty mapping if the nodes can be removed. After the deadline, return what they still have, by node.
         """
-        if not self._removed_nodes or self.in_steps:
+        if not self._removed_nodes:
             return {}
         daemon = self._daemon
         entries = self._daemon.node.ledger.groups

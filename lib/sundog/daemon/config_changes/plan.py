@@ -126,11 +126,6 @@ class ChangePlan:
         """Return the added resources for which their hosts must be checked."""
         return [] if self.is_automatic else additions.list_additions(self.old, self.new, self.ledger)
 
-    def busy_nodes(self) -> dict[str, str]:
-        """Return the nodes to be removed that still have a group or a vote, each with the reason."""
-        reasons = {node: operator_requests.removal_obstacle(node, self.ledger) for node in self.diff.going}
-        return {node: reason for node, reason in reasons.items() if reason}
-
 
 def make_plan(
     rollout: ConfigRollout,
@@ -145,19 +140,8 @@ def make_plan(
     return _evaluate(rollout, old, new, base, rollout.difference(old, new), frozenset(own_groups), keep, is_automatic)
 
 
-async def submit(
-    rollout: ConfigRollout,
-    plan: ChangePlan,
-    in_steps: bool = False,
-    stops_later: bool = False,
-    release: Release | None = None,
-) -> dict[str, Any]:
-    """Ask the leader to activate the new configuration. Raises SundogError.
-
-    `in_steps` is for a leader of an earlier version: nodes to be removed first give up their groups and votes, through
-    an intermediate configuration. The reply then names them under `leaving`, and the change must be submitted again.
-    `stops_later` says that the groups that change will have been stopped by then.
-    """
+async def submit(rollout: ConfigRollout, plan: ChangePlan, release: Release | None = None) -> dict[str, Any]:
+    """Ask the leader to activate the new configuration. Raises SundogError."""
     bundle = await rollout.prepare(plan.new)
     # No await may come between this check and the request: the leader takes this node's configuration as the base.
     plan = plan.updated(rollout)
@@ -167,11 +151,8 @@ async def submit(
         raise overtaken
     running = [*plan.live_groups, *(release.groups if release else ())]
     refused = operator_requests.refuse_if_active(impact.groups_to_stop(plan.diff, plan.ledger, running), plan.ledger)
-    if refused is not None and not stops_later:
+    if refused is not None:
         raise ConfigProblem(refused.text, refused.remedy)
-    leaving = plan.busy_nodes()
-    if leaving and in_steps:
-        return {**await rollout.propose_removal_step(list(leaving)), "leaving": leaving}
     return await rollout.propose(plan.new, plan.diff, bundle, plan.live_groups, release)
 
 
@@ -234,8 +215,6 @@ def _validate_release(plan: ChangePlan, unordered: Sequence[_renames.Rename]) ->
     groups = plan.list_releases()
     if not groups:
         return None
-    if not supports(plan.ledger.format, Feature.RESOURCE_RELEASES):
-        return _releases.refuse_mixed_versions()
     # Such a group stops only after the change.
     for rename in (candidate for candidate in unordered if candidate.group in groups):
         return ConfigProblem(

@@ -13,7 +13,6 @@ from typing import Any, Protocol
 from sundog import runtime
 from sundog.core.group import readiness
 from sundog.core.group.readiness import Finding
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.placement import _start_outlook
 from sundog.core.placement.survivor_forecast import ClusterCondition, find_fence_obstacle
 from sundog.daemon._readiness.node_findings import list_fence_tests
@@ -127,24 +126,16 @@ async def request_preflight(
         reply = {"preflight": await run_local_preflight(daemon, names, tests_fencing, within_s, reuses_recent)}
     elif node not in daemon.peers.up():
         reply = {"error": msg("it is not up"), "unreachable": True}
-    elif not tests_fencing and not supports(daemon.node.ledger.format, Feature.TARGET_CHECKS):
-        reply = {"error": msg("not every node is known to run a Sundog version that supports forecasts")}
     else:
         options = {} if tests_fencing else {"skip_fencing": True, "reuse_recent": reuses_recent}
         request = {"op": "preflight", "groups": list(names), "here": True, **options}
         reply = (await daemon.peers.ask_all(request, [node], within_s))[node]
-    rows = {row["group"]: row if "findings" in row else _read_legacy_row(row) for row in reply.get("preflight", ())}
+    rows = {row["group"]: row for row in reply.get("preflight", ())}
     reason = reply.get("error", msg("it has a different configuration"))
     remedy = ""
     if reply.get("unreachable") and not reply.get("older") and node not in daemon.list_relayed_nodes():
         remedy = msg("boot {node} if it is off, else check the network and run 'svcs -x sundog' there", node=node)
     return [rows.get(name) or _make_unchecked_row(name, node, reason, remedy) for name in names]
-
-
-def _read_legacy_row(row: ResultRow) -> ResultRow:
-    """An earlier release does not say which of its problems would prevent a start."""
-    findings = [readiness.read_sentence(text, readiness.UNKNOWN) for text in row["problems"]]
-    return make_row(row["group"], row["node"], row["state"], row["problems"], findings)
 
 
 async def check_node(
@@ -211,8 +202,6 @@ async def add_preview_warnings(
     daemon: PreflightContext, previews: Sequence[dict[str, Any]], unchecked: Collection[str]
 ) -> None:
     """Add to each preview what its owner has found for the next start, and what its target lacks for the group."""
-    if not supports(daemon.node.ledger.format, Feature.OWNER_CHECKS):
-        return
     changes = [
         switchover
         for first in previews

@@ -13,7 +13,6 @@ from typing import Any
 from sundog.config.model import Group
 from sundog.core.cause import codes
 from sundog.core.group import readiness
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, GroupEntry, Ledger
 from sundog.core.placement import _start_outlook, constraints, dependent_stops, pool_ties, ranking
 from sundog.core.placement.constraints import NodeConditions
@@ -24,7 +23,7 @@ from sundog.daemon.config_changes.preflight import (
     PreflightContext,
     check_node,
 )
-from sundog.daemon.status.forecast_inputs import can_query_conditions, query_conditions
+from sundog.daemon.status.forecast_inputs import query_conditions
 from sundog.daemon.tasks import SharedCheck
 from sundog.errors import NotPermitted
 from sundog.messages import msg
@@ -44,7 +43,7 @@ async def check_before_request(daemon: PreflightContext, request: str, name: str
     unchecked: set[str] = set()
     groups = daemon.cluster.groups
     group = groups.get(name)
-    if group is None or not can_query_conditions(daemon):
+    if group is None or daemon.node.leader is None:
         return unchecked
     source = owner(daemon.node.ledger, name)
     starts = request == "online" and (node or source is None)
@@ -64,7 +63,7 @@ async def check_owners(daemon: PreflightContext, names: Collection[str]) -> None
     """Have the owners of these groups check the next start."""
     ledger = daemon.node.ledger
     owned: dict[str, list[str]] = {}
-    for name in names if supports(ledger.format, Feature.START_FACTS) else ():
+    for name in names:
         if node := owner(ledger, name):
             owned.setdefault(node, []).append(name)
     await asyncio.gather(*(_check(daemon, node, groups, set()) for node, groups in owned.items()))
@@ -114,12 +113,11 @@ async def check_before_drain(daemon: PreflightContext, drained: str) -> set[str]
 
 
 async def _check(daemon: PreflightContext, node: str, names: Sequence[str], unchecked: set[str]) -> None:
-    """Check a node, which is in `unchecked` until it has a result. A node of an earlier release cannot be asked."""
+    """Check a node, which is in `unchecked` until it has a result."""
     wanted = _select_groups(daemon, node, names)
     if not wanted:
         return
-    if supports(daemon.node.ledger.format, Feature.TARGET_CHECKS):
-        unchecked.add(node)
+    unchecked.add(node)
     found = await check_node(daemon, node, wanted, _TIMEOUT_S, tests_fencing=False)
     if not all(map(_describe_unchecked, found.values())):
         unchecked.discard(node)
@@ -189,8 +187,6 @@ class TargetChecker:
         moving = [name for name in (group.name, *tied) if entries.get(name, NEW_ENTRY).target == target]
         if reason := _describe_edit(await daemon.readiness.zone_edits.check_now(moving)):
             return reason
-        if not supports(daemon.node.ledger.format, Feature.TARGET_CHECKS):
-            return ""
         check = self._checks.setdefault((target, is_requested), SharedCheck(partial(self._ask, target, is_requested)))
         is_failing = daemon.group_runner.collaborators.is_failing(group.name)
         is_accepted = constraints.is_outage_accepted(entry, daemon.node.ledger)

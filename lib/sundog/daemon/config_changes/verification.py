@@ -16,7 +16,6 @@ from sundog.core.cause import codes
 from sundog.core.cause.state_words import describe_group_state
 from sundog.core.lead import config_change_probation
 from sundog.core.ledger import state_change_causes
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOP_FAILED, GroupEntry
 from sundog.core.ledger.maintenance import find_suspension
 from sundog.core.messages.requests import BeginProbation, EndProbation
@@ -96,11 +95,8 @@ class Verification:
         )
 
     async def begin(self, base_version: int) -> None:
-        """Put the groups on probation. Raises NotPermitted.
-
-        In a partly upgraded cluster there is no probation, and recovery works as usual.
-        """
-        if self._progress and supports(self._daemon.node.ledger.format, Feature.PROBATION):
+        """Put the groups on probation. Raises NotPermitted."""
+        if self._progress:
             self._mark = config_change_probation.make_mark(self._daemon.name, base_version)
             await self._daemon.request(BeginProbation(tuple(self.ignored), self._mark))
 

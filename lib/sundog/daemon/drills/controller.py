@@ -13,11 +13,9 @@ from typing import Protocol
 from sundog import runtime
 from sundog.config.model import DrillSettings, Group
 from sundog.control.replies.replicas import ReplicaInfo
-from sundog.core.lead.maintenance import VERSION_REFUSAL
 from sundog.core.ledger import maintenance
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger._resource_stops import find_stop_origins
-from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, Ledger
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.drills.child import run_drill_program
 from sundog.daemon.drills.progress import ABORTED, FAILED, PASSED, DrillProgress
@@ -36,11 +34,6 @@ CLEANUP_RETRY_S = 60.0
 OVERDUE_AFTER_S = 2 * 86400.0
 #: Before its cleanup, the program may wait for the pool, and for the drill of an earlier coordinator.
 _CLEANUP_WAIT_S = 120.0
-
-
-def require_drill_support(ledger: Ledger) -> None:
-    if not supports(ledger.format, Feature.DRILLS):
-        raise NotPermitted(msg("drill: not every node is known to run a version that has this"), VERSION_REFUSAL[1])
 
 
 class DrillContext(Coordinator, Protocol):
@@ -77,7 +70,6 @@ class DrillController:
     def begin(self, group: Group, kept: str = "", hold: bool = False) -> DrillProgress:
         """Begin a drill of a replicated group, or of its `kept` dataset. Raises NotPermitted."""
         name = self._daemon.name
-        require_drill_support(self._daemon.node.ledger)
         if self.running is not None:
             raise NotPermitted(
                 msg("another drill is running on {name}", name=name), msg("wait for its end; see 'sundog status'")

@@ -15,7 +15,6 @@ from typing import Any
 from sundog import runtime
 from sundog.config.model import Cluster, FenceLevel
 from sundog.config.sections.fencing import cuts_power, level_label, must_reach
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.fence_records import PowerOff
 from sundog.core.ledger.maintenance import find_drain
 from sundog.daemon.fence_devices.access import DeviceAccess
@@ -61,10 +60,9 @@ class PowerOnRetries:
 
     def record_power_off(self, node: str, boot_id: str, level: FenceLevel, sightings: Sequence[GuestSighting]) -> None:
         """Record that the level's device is about to switch off a host that is on. Call this in the device's thread."""
-        ledger_format = self._findings.ledger().format
-        if not (cuts_power(level) and supports(ledger_format, Feature.POWER_ON_RETRIES)):
+        if not cuts_power(level):
             return
-        hosts = sightings[-1].running if sightings and supports(ledger_format, Feature.POWER_OFF_HOSTS) else set()
+        hosts = sightings[-1].running if sightings else set()
         host = min(hosts) if len(hosts) == 1 else ""
         power_off = PowerOff(boot_id, device_tag(level), int(runtime.current().time()), host)
         if host:  # otherwise the next leader might never have seen the guest there, and would doubt its "off"

@@ -1,12 +1,11 @@
 """Shares this node's findings about fence devices and guests through the ledger.
 
-A finding counts on this node at once. It stays queued until the ledger shows it, which needs a leader and format 5.
+A finding counts on this node at once. It stays queued until the ledger shows it, which needs a leader.
 """
 
 import contextlib
 from collections.abc import Awaitable, Callable
 
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.fence_records import FenceRecord
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.requests import RecordFenceFindings
@@ -42,7 +41,7 @@ class SharedFindings:
 
     @property
     def can_send(self) -> bool:
-        return bool(self._queues) and not self._is_sending and supports(self.ledger().format, Feature.FENCE_RECORDS)
+        return bool(self._queues) and not self._is_sending
 
     async def send(self) -> None:
         """Send the changes of each member in their order, each as soon as the ledger shows the one before it."""

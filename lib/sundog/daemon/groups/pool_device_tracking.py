@@ -149,7 +149,7 @@ class PoolDeviceRecorder:
             return await self._check_with_lock(forced)
 
     async def _check_with_lock(self, forced: Collection[Unit]) -> dict[Unit, WatchedPool]:
-        if self.run is not None and supports(self._ledger().format, Feature.POOL_DEVICES):
+        if self.run is not None:
             self._follow_imports(self.run, forced)
             await self._survey(self.run, [pool.name for unit, pool in self._pools.items() if unit in forced])
         return self._pools

@@ -193,14 +193,8 @@ def _is_blocked(daemon: HandoverContext, entry: GroupEntry) -> bool:
 
 async def _request_handover(daemon: HandoverContext, group: str) -> None:
     """Request a graceful handover, or a forced one if the host shuts down. Raises NotPermitted or TimeoutError."""
-    if not daemon.group_runner.shutting_down.is_set():
-        try:
-            await asyncio.wait_for(daemon.request(HandOverGroup(group)), _REPLY_TIMEOUT_S)
-            return
-        except NotPermitted as refused:
-            if refused.code != codes.UNKNOWN_REQUEST:
-                raise  # otherwise the leader has an earlier version, which only knows the forced handover
-    await asyncio.wait_for(daemon.request(HandOverGroup(group, force=True)), _REPLY_TIMEOUT_S)
+    request = HandOverGroup(group, force=daemon.group_runner.shutting_down.is_set())
+    await asyncio.wait_for(daemon.request(request), _REPLY_TIMEOUT_S)
 
 
 def _suspension_reason(daemon: HandoverContext, group: str) -> str:

@@ -13,7 +13,6 @@ from sundog.control.replies.replicas import ReplicaInfo
 from sundog.core.cause import codes
 from sundog.core.group.service_verdict import FAILED, UNVERIFIED, Verdict
 from sundog.core.lead.abandoned_takeover import record_abandoned
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import ONLINE
 from sundog.core.vote import voters
 from sundog.daemon._readiness.node_findings import HostFindingsContext, list_fence_tests, list_host_findings
@@ -35,7 +34,7 @@ from sundog.daemon.quorum.pinger import Pinger
 from sundog.daemon.quorum.worker_manager import QuorumDevices
 from sundog.daemon.reachability.network_watch import NetworkWatch
 from sundog.daemon.timestamps.group_state_times import GroupTimestamps
-from sundog.health import core_evidence, group_problems, health_check_problems, replica_problems, service_state
+from sundog.health import core_evidence, health_check_problems, replica_problems
 from sundog.health._impaired_networks import find_network_problems
 from sundog.health._slow_disks import find_limit_s
 from sundog.health.evidence import NodeReport, SlowDisk, StartError
@@ -100,7 +99,6 @@ class LocalReportBuilder:
         verdicts = self._list_verdicts()
         replicas = daemon.replica_statuses().values()
         problems = [
-            *self._describe_for_earlier_releases(verdicts),
             *self._group_problems(resources),
             *self._standby_warnings(),
             *self._host_problems(),
@@ -108,7 +106,7 @@ class LocalReportBuilder:
             *self._alert_problems(),
             *find_ping_target_problems(self._name, daemon.pinger.state()),
             *find_lossy_link_problems(daemon.cluster, self._name, daemon.list_lossy_addresses()),
-            *find_network_problems(self._name, daemon.network_watch.list_impaired(), daemon.node.ledger.format),
+            *find_network_problems(self._name, daemon.network_watch.list_impaired()),
             *daemon.data_error_monitor.problems(),
             *daemon.pool_device_recorder.list_problems(self._name),
             *daemon.drills.problems(),
@@ -116,9 +114,7 @@ class LocalReportBuilder:
             *replica_problems.find_node_problems(self._name, replicas, daemon.node.ledger),
         ]
         report = report._replace(
-            problems=self._limit_problems(
-                list(health_check_problems.promote_pool_warnings(problems, daemon.node.ledger))
-            ),
+            problems=self._limit_problems(list(health_check_problems.promote_pool_warnings(problems))),
             resources=resources,
             verdicts=verdicts,
             last_rounds=replica_problems.list_last_rounds(
@@ -222,7 +218,7 @@ class LocalReportBuilder:
         daemon = self._daemon
         findings = {}
         for name, meter in daemon.quorum_devices.list_meters().items():
-            limit_s = find_limit_s(daemon.cluster, daemon.node.ledger.format, name)
+            limit_s = find_limit_s(daemon.cluster, name)
             finding = None if limit_s is None else meter.judge(limit_s)
             if finding is not None:
                 findings[name] = finding
@@ -234,15 +230,6 @@ class LocalReportBuilder:
             name: StartError(clean(error.text, _MAX_MESSAGE_CHARS), clean(error.remedy, _MAX_MESSAGE_CHARS))
             for name, error in daemon.list_start_errors(group).items()
         }
-
-    def _describe_for_earlier_releases(self, verdicts: Mapping[str, Verdict]) -> Iterator[Problem]:
-        """Yield the verdicts as problems, while a node may neither read nor forward verdicts."""
-        if supports(self._daemon.node.ledger.format, Feature.VERDICTS):
-            return
-        for name, verdict in verdicts.items():
-            problem = group_problems.describe_online_group(name, self._name, service_state.read_verdict(verdict))
-            if problem is not None and self._daemon.node.ledger.groups[name].state == ONLINE:
-                yield problem
 
     def _group_problems(self, resources: dict[str, dict[str, str]]) -> Iterator[Problem]:
         """Yield the problems of the checks of online groups, and add resources that are not online to `resources`."""

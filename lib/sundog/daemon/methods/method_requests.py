@@ -4,7 +4,6 @@ import dataclasses
 from typing import Protocol
 
 from sundog._interfaces.resource_type import load_type_or_defaults
-from sundog.core.ledger._features import Feature, supports
 from sundog.daemon._resource_stops import ResourceStops
 from sundog.daemon.coordinator_interface import ControlSocket, Coordinator
 from sundog.daemon.groups.durations import MethodDurations
@@ -68,7 +67,6 @@ async def grant_permit(daemon: MethodRequestContext, group: str, resource: str) 
     may_finish_later = (
         starting is not None and starting.watch.on and load_type_or_defaults(starting.type).MAY_FINISH_LATER
     )
-    upgrade_terms = {"may_downgrade": not supports(daemon.node.ledger.format, Feature.LOCAL_SNAPSHOTS)}
     return {
         "ok": True,
         "epoch": permit.epoch,
@@ -76,7 +74,7 @@ async def grant_permit(daemon: MethodRequestContext, group: str, resource: str) 
         "force": permit.force and not daemon.cluster.single,
         "why": permit.reason,
         "known": dict(permit.identities),
-        **({} if permit.replica is None else {"replica": dataclasses.asdict(permit.replica) | upgrade_terms}),
+        **({} if permit.replica is None else {"replica": dataclasses.asdict(permit.replica)}),
         **({"may_finish_later": True} if may_finish_later else {}),
         **({"identify": True} if starting is not None and not starting.watch.on else {}),
         **({"shared_replicas": shared} if shared else {}),

@@ -13,7 +13,6 @@ from typing import Protocol
 
 from sundog import platforms
 from sundog._interfaces.resource_type import load_type_or_defaults
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.messages import effects, events
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups._snapshots import GroupSnapshot
@@ -103,9 +102,7 @@ class RestartGate:
         Return False if the group cannot stay online without it.
         """
         daemon = self._daemon
-        # A leader of the first release does not fail a group over for an unhealthy resource.
-        can_fail_over = supports(daemon.node.ledger.format, Feature.UNHEALTHY_REPORTS)
-        if not can_fail_over or not daemon.group_runner.withhold(track.group.name, name, reason):
+        if not daemon.group_runner.withhold(track.group.name, name, reason):
             return False
         daemon.health_tracker.record_withheld(track.group.name, name)
         return True

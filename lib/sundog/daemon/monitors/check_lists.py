@@ -5,7 +5,6 @@ from collections.abc import Callable, Collection
 from sundog._interfaces.monitor_type import load_monitor_type
 from sundog._interfaces.resource_type import load_type_or_defaults
 from sundog.config.model import Group, Monitor, Resource
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.maintenance import find_suspension, suspended_parts
 from sundog.core.recovery.failure_records import check_settings
@@ -26,7 +25,6 @@ class CheckLists:
         self._ledger = ledger
         self.awaited: dict[str, list[str]] = {}  # by group: the checks for which an outage waits
         self.has_verified_monitors = False  # this node records which monitors have had a good result
-        self.unrecorded_format: int | None = None  # the ledger format that keeps monitord from recording paths
 
     def list_checks(self, online: OnlineRun, names: Collection[str], now: float) -> Plain:
         group = online.group
@@ -72,9 +70,7 @@ class CheckLists:
         if not load_type_or_defaults(resource.type).USES_SURROUNDINGS:
             return {}
         groups = {name: snapshot.group for name, snapshot in self._group_runner.snapshots.latest.items()}
-        may_record = supports(self._ledger().format, Feature.SERVER_PATHS)
-        self.unrecorded_format = None if may_record else self._ledger().format
-        return {"surroundings": describe_surroundings(groups, group, resource, may_record)._asdict()}
+        return {"surroundings": describe_surroundings(groups, group, resource)._asdict()}
 
     def _suspension(self, group: Group, resource: Resource) -> Plain:
         if not load_type_or_defaults(resource.type).MAY_FINISH_LATER:

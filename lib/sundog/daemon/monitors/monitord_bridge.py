@@ -188,9 +188,6 @@ class HealthTracker:
         if isinstance(event, Configured) and self._host_monitors is not None:
             self._host_monitors.configure(event.cluster.monitors)
             self._connection.notify()
-        if self._lists.unrecorded_format not in (None, self._ledger().format):
-            self._lists.unrecorded_format = None
-            self.notify_monitord()
         has_maintenance_changed = self._ledger().maintenance != self._maintenance
         if has_maintenance_changed:
             self.notify_monitord()

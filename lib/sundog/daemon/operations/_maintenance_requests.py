@@ -3,8 +3,7 @@
 from dataclasses import replace
 
 from sundog import runtime
-from sundog.core.ledger._features import Feature, supports
-from sundog.core.ledger._suspensions import OWN, end_suspensions
+from sundog.core.ledger._suspensions import end_suspensions
 from sundog.core.ledger.maintenance import MaintenanceRecord, record_key
 from sundog.core.messages.requests import EndMaintenance
 from sundog.daemon.components import Daemon
@@ -19,7 +18,7 @@ def build_record(daemon: Daemon, reason: str, by: str, for_s: int, fails_over: b
     now = int(runtime.current().time())
     until = now + for_s if for_s else 0
     record = MaintenanceRecord(one_line(reason), one_line(by) or msg("a program"), now, until, fails_over)
-    if caller and supports(daemon.node.ledger.format, Feature.SEVERAL_SUSPENSIONS):
+    if caller:
         return replace(record, caller=f"{daemon.name} {one_line(caller)[:_MAX_CALLER]}")
     return record
 
@@ -28,8 +27,6 @@ async def request_end(daemon: Daemon, request: EndMaintenance) -> Answer:
     """Ask the leader to end maintenance, and return its reply."""
     await daemon.host_services.catch_up()
     ledger = daemon.node.ledger
-    if not supports(ledger.format, Feature.SEVERAL_SUSPENSIONS):
-        return await daemon.request(replace(request, which=OWN, may_overrule=True))
     old = ledger.maintenance.get(record_key(request.group, request.node))
     reply = await daemon.request(request)
     if old is not None and not request.node and end_suspensions(old, request.which, request.record) == old:

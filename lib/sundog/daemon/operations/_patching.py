@@ -74,9 +74,9 @@ async def patch_cluster(
         step=_patch_run.CHECK if order else _patch_run.RESOURCES,
         changed_at=now,
         baseline=baseline,
+        accepts_outage=accept_outage,
+        is_timeout_fixed=fixed_timeout,
     )
-    if supports(ledger.format, Feature.START_FACTS):
-        run = replace(run, accepts_outage=accept_outage, is_timeout_fixed=fixed_timeout)
     forecast, lost = await _forecast(call, run)
     if any("outage" in move for move in forecast["switchovers"]) and not (dry_run or accept_outage):
         reasons = (
@@ -126,10 +126,8 @@ def _require_ready(call: ClientCall) -> dict[str, int]:
             code="patch-running",
         )
     status = call.daemon.status()
-    baseline = rank_troubled_services(status) if supports(ledger.format, Feature.PATCH_BASELINES) else {}
+    baseline = rank_troubled_services(status)
     problems = find_patch_blockers(status, baseline)
-    if not supports(ledger.format, Feature.PATCH_RUNS):
-        problems.append(msg("not every node is known to run a version of Sundog that can patch"))
     if problems:
         raise NotPermitted(
             msg("nothing is upgraded: {problems}", problems=join("; ", problems)),
@@ -203,8 +201,6 @@ async def _forecast(call: ClientCall, run: PatchRun) -> tuple[Answer, list[str]]
 async def _check_groups(call: ClientCall) -> plan.Findings:
     """Check all groups afresh on every node."""
     daemon = call.daemon
-    if not supports(daemon.node.ledger.format, Feature.START_FACTS):
-        return {}
     names = list(daemon.cluster.groups)
     checks = (check_node(daemon, node, names, tests_fencing=False) for node in daemon.cluster.nodes)
     return dict(zip(daemon.cluster.nodes, await asyncio.gather(*checks)))

@@ -8,7 +8,6 @@ from sundog import polling, runtime
 from sundog.config.model import Group
 from sundog.control.operation_table import MAX_RESTART_WAIT_S, BadRequest
 from sundog.core.lead._resource_stops import find_refusal
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger._resource_stops import StopRecord, find_stop_origins
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry
 from sundog.core.messages.requests import SwitchResource
@@ -84,9 +83,8 @@ async def switch_resource(
         action = msg("{request} resource {group}.{resource}")
         text = action.format(request=describe_request(request), group=group, resource=resource)
         call.log_request(by, text, group, resource)
-        if supports(daemon.node.ledger.format, Feature.RESOURCE_STOPS):  # otherwise it is a start, and has no record
-            record = StopRecord(one_line(reason), one_line(by) or call.caller.user, int(runtime.current().time()))
-            await daemon.request(SwitchResource(group, resource, is_stop, record, call.caller.rights.manage))
+        record = StopRecord(one_line(reason), one_line(by) or call.caller.user, int(runtime.current().time()))
+        await daemon.request(SwitchResource(group, resource, is_stop, record, call.caller.rights.manage))
     await polling.wait_until_async(
         lambda: (resource in _find_entry(daemon, group).list_stop_records()) == is_stop,
         daemon.cluster.timing.timeout_s,

@@ -5,9 +5,7 @@
 from sundog import polling
 from sundog.config.fields import quoted
 from sundog.config.model import Group
-from sundog.control.client import Refused
 from sundog.control.operation_table import BadRequest
-from sundog.core.cause import codes
 from sundog.core.lead import _unproven_stops
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, STARTING
 from sundog.daemon.components import Daemon
@@ -110,15 +108,7 @@ def _is_settled(daemon: Daemon, unit: Unit) -> bool:
 
 
 async def _forward(daemon: Daemon, owner: str, request: Answer) -> Answer:
-    try:
-        return await daemon.peers.ask(owner, request, _SETTLE_S + FORWARDING_MARGIN_S)
-    except Refused as refused:
-        if refused.code != codes.UNKNOWN_OP:
-            raise
-        raise NotPermitted(
-            msg("{owner} runs an earlier version of Sundog, which cannot confirm a stop", owner=owner),
-            msg("upgrade it, or repair the stop command"),
-        ) from refused
+    return await daemon.peers.ask(owner, request, _SETTLE_S + FORWARDING_MARGIN_S)
 
 
 HANDLERS = {"resource-confirm-stop": confirm_stop}

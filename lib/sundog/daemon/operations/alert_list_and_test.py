@@ -6,7 +6,7 @@ import os
 from functools import partial
 
 from sundog import polling
-from sundog.alertd import legacy_receipts, queue
+from sundog.alertd import queue
 from sundog.alertd.sender_election import STALE_S
 from sundog.alertd.status_report import SILENT, UNUSED
 from sundog.control.operation_table import BadRequest
@@ -102,19 +102,10 @@ async def send_test_alerts(call: ClientCall, alert: str, by: str) -> Answer:
 async def get_receipts(call: SharedCall, nodes: list[str], keys: list[str]) -> Answer:
     daemon = call.daemon
     if not nodes:
-        local = await in_thread(daemon.loop, partial(legacy_receipts.read_receipts, _queue_directory(call)))
-        wanted = set(keys)
-        return {
-            "ok": True,
-            "reports": {daemon.name: daemon.alerting.for_peer(wanted)},
-            "receipts": {
-                daemon.name: {name: receipt for name, receipt in local.items() if not wanted or name in wanted}
-            },
-        }
+        return {"ok": True, "reports": {daemon.name: daemon.alerting.for_peer(set(keys))}}
     replies = await daemon.peers.ask_all({"op": "alert-receipts", "keys": keys}, nodes, _PEER_TIMEOUT_S)
-    merged: Answer = {"ok": True, "receipts": {}, "reports": {}}
+    merged: Answer = {"ok": True, "reports": {}}
     for reply in replies.values():
-        merged["receipts"].update(reply.get("receipts", {}))
         merged["reports"].update(reply.get("reports", {}))
     return merged
 

@@ -1,6 +1,5 @@
 """Operations on the cluster's configuration: export, diff, apply, rollback."""
 
-import asyncio
 from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial
@@ -8,7 +7,6 @@ from functools import partial
 from sundog.config.model import Cluster
 from sundog.control._change_effects import describe_effects
 from sundog.core.cause import codes
-from sundog.core.lead._releases import refuse_mixed_versions
 from sundog.core.messages.requests import QueryQuorum
 from sundog.core.placement._start_outlook import describe_override
 from sundog.daemon.components import Daemon
@@ -28,8 +26,6 @@ from sundog.daemon.tasks import in_thread
 from sundog.errors import ConfigProblem, NotPermitted, SundogError
 from sundog.health.redundancy import describe_relay
 from sundog.messages import join, msg
-
-_REMOVAL_POLL_S = 0.2
 
 
 async def export_config(call: ClientCall, version: int, here: bool) -> Answer:
@@ -244,13 +240,7 @@ async def _apply(
         text = msg("nothing was applied: {reason}", reason=outages)
         raise NotPermitted(text, describe_override(), code=codes.OUTAGE_FORESEEN)
     deadline = RemovalDeadline(daemon, plan.diff.going)
-    while True:
-        reply = await _execute_plan(daemon, plan, stop, origin, undoes, deadline, adopted is not None)
-        if not reply.get("leaving") or deadline.has_passed():
-            return reply
-        # With a leader of an earlier version, an intermediate configuration is now active and drains the nodes.
-        await asyncio.sleep(_REMOVAL_POLL_S)
-        plan = make_plan(rollout, rollout.cluster, new, reply["version"], keep=keep)
+    return await _execute_plan(daemon, plan, stop, origin, undoes, deadline, adopted is not None)
 
 
 async def _execute_plan(
@@ -274,12 +264,10 @@ async def _execute_plan(
             if leaving:
                 return {"ok": True, "text": msg("nothing was applied"), "version": plan.base, "leaving": leaving}
             plan = plan.updated(daemon.rollout)
-        change = ConfigChange(daemon, plan, stop, removal.in_steps, is_rollback=is_rollback)
+        change = ConfigChange(daemon, plan, stop, is_rollback=is_rollback)
         if undoes:
             await change.protect_healthy_groups()
         reply = await change.commit(origin)
-    if reply.get("leaving"):
-        return reply
     reply.update(await change.finish(reply["version"]), rolled_back=None)
     await change.report_release(reply)
     if is_rollback:
@@ -299,15 +287,6 @@ async def _list_adoptable(call: ClientCall, source: str, files: dict[str, str]) 
     return await check_additions(call.daemon, new)
 
 
-async def _receive_release_order(
-    call: ClientCall, resources: list[str], sender: str, version: int, digest: str
-) -> Answer:
-    """Only 0.5.0 sends this. It gives its change up if an owner refuses."""
-    if resources:
-        raise refuse_mixed_versions()
-    return {"ok": True}
-
-
 async def _finish_release(call: ClientCall, owners: dict[str, str], boots: bool) -> Answer:
     return {"ok": True, "notes": await call.daemon.releases.wait_for_notes(owners)}
 
@@ -318,7 +297,6 @@ async def _is_released(call: ClientCall, group: str, resource: str) -> Answer:
 
 HANDLERS = {
     "adoptable": _list_adoptable,
-    "release": _receive_release_order,
     "release-finish": _finish_release,
     "released": _is_released,
     "export": export_config,

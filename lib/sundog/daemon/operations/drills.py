@@ -3,9 +3,8 @@
 from sundog.config.fields import quoted
 from sundog.config.model import Group
 from sundog.control.operation_table import BadRequest
-from sundog.daemon.drills.controller import require_drill_support
 from sundog.daemon.operations import Answer, ClientCall, one_line
-from sundog.daemon.operations.replicas import locate_kept, require_kept_data_support, require_replica
+from sundog.daemon.operations.replicas import locate_kept, require_replica
 from sundog.daemon.request_labels import describe_request
 from sundog.errors import NotPermitted, SundogError
 from sundog.messages import msg
@@ -26,7 +25,6 @@ async def begin_drill(call: ClientCall, group: str, node: str, by: str) -> Answe
 async def begin_kept_drill(call: ClientCall, group: str, name: str, node: str, hold: bool, by: str) -> Answer:
     configured = _require_group(call, group, node)
     keeper, kept = await locate_kept(call.daemon, configured, name, node)
-    require_kept_data_support(call.daemon, kept)
     if keeper != call.daemon.name:
         return await _forward(call, keeper)
     drill = call.daemon.drills.begin(configured, kept.name, hold)
@@ -75,7 +73,6 @@ def _require_group(call: ClientCall, name: str, node: str) -> Group:
             msg("{node} is not among the nodes of group {name}", node=quoted(node), name=name),
             msg("choose one of {nodes}", nodes=", ".join(group.nodes)),
         )
-    require_drill_support(call.daemon.node.ledger)
     return group
 
 

@@ -20,7 +20,7 @@ from sundog._cautions import stopping_groups
 from sundog.core.lead import forced_quorum
 from sundog.core.lead.forced_quorum import ForceRefusal, Survivor
 from sundog.core.ledger import maintenance
-from sundog.core.ledger._features import Feature, supports
+from sundog.core.ledger._features import is_obsolete
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, Ledger
 from sundog.core.messages import events
 from sundog.core.placement import manual_standbys
@@ -216,7 +216,7 @@ def _describe_plan(daemon: Daemon, survivors: Sequence[Survivor], ledger: Ledger
 def _is_return_guarded(daemon: Daemon, old: Ledger, lost: Sequence[str]) -> bool:
     """Return whether the lost nodes, if they boot alone, will wait for the survivors' sites (rule 24)."""
     cluster = daemon.cluster
-    if not lost or not supports(old.format, Feature.SILENT_SITES) or cluster.silent_site != "wait":
+    if not lost or is_obsolete(old.format) or cluster.silent_site != "wait":
         return False
     at_lost_sites = {node for nodes in cluster.sites.values() if set(nodes) <= set(lost) for node in nodes}
     survivors = cluster.nodes.keys() - set(lost)

@@ -3,7 +3,6 @@
 import asyncio
 
 from sundog.control.operation_table import UNKNOWN_OP
-from sundog.core.cause import legacy
 from sundog.core.ledger._features import Feature, supports
 from sundog.daemon.components import Daemon
 from sundog.daemon.operations import Answer, ClientCall
@@ -48,7 +47,7 @@ def combine_replies(replies: dict[str, Answer]) -> Answer:
 def _describe_failure(reply: Answer) -> dict[str, str]:
     code = "unreachable" if reply.get("unreachable") else "failed"
     error = str(reply.get("error", ""))
-    if reply.get("older") or legacy.refusal_code(reply.get("code", ""), error) == UNKNOWN_OP:
+    if reply.get("older") or reply.get("code") == UNKNOWN_OP:
         code = "older-version"
     return {"code": code, "error": error}
 

@@ -121,11 +121,6 @@ async def handle_network_change(call: ClientCall) -> Answer:
     return {"ok": True}
 
 
-async def expect_failover(call: ClientCall, node: str) -> Answer:
-    """Acknowledge the notice of a 0.6.0 leader."""
-    return {"ok": True}
-
-
 HANDLERS = {
     "permit": grant_permit,
     "stop-variables": get_stop_variables,
@@ -134,6 +129,5 @@ HANDLERS = {
     "watched": stream_health_checks,
     "found": receive_check_result,
     "check-evidence": receive_check_evidence,
-    "expect-failover": expect_failover,
     "network": handle_network_change,
 }

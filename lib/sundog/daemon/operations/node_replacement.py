@@ -3,7 +3,6 @@
 from sundog import polling
 from sundog.core.messages.requests import ReplaceNode
 from sundog.daemon.config_changes import version_list_sync
-from sundog.daemon.config_changes.node_removal import has_current_leader
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.errors import SundogError
 from sundog.messages import msg
@@ -25,14 +24,6 @@ async def replace_node(call: ClientCall, node: str, dry_run: bool, by: str, comm
         await daemon.rollout.save_to_history()
     version = daemon.node.ledger.config_version
     try:
-        if not await has_current_leader(daemon):
-            raise SundogError(
-                msg(
-                    "the leader, {leader}, runs an earlier version of Sundog, which cannot replace a node",
-                    leader=daemon.node.leader,
-                ),
-                msg("upgrade it first"),
-            )
         reply = await daemon.request(ReplaceNode(node, version, dry_run))
     except SundogError as error:
         if daemon.node.leader is None:

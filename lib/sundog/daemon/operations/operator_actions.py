@@ -1,11 +1,11 @@
 """Operations with which an operator changes the cluster."""
 
 from sundog.control.operation_table import EXPLAIN_REQUEST, BadRequest
+from sundog.core.cause import message_splicing
 from sundog.core.ledger._node_readiness import NO_FACTS
 from sundog.core.ledger._suspensions import OWN
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, STARTING, GroupEntry
 from sundog.core.messages.effects import Fence
-from sundog.core.messages.query_replies import Findings, encode_findings
 from sundog.core.messages.request_codec import parse_command, with_consent
 from sundog.core.messages.requests import (
     AcceptIdentity,
@@ -41,7 +41,10 @@ async def submit_request(
 ) -> Answer:
     if request == EXPLAIN_REQUEST:
         verdicts = await call.daemon.query_verdicts(QueryPlacement(group))
-        return {"ok": True, "text": encode_findings(request, Findings(verdicts))}
+        return {
+            "ok": True,
+            "text": join("\n", (f"{name} " + message_splicing.one_line(verdict) for name, verdict in verdicts.items())),
+        }
     if request in ("online", "offline"):
         await call.daemon.group_runner.pass_on_commands(group)
     call.log_request(by, describe_request(request, group, node, "--accept-outage" if accept_outage else ""), group)

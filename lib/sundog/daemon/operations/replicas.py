@@ -7,7 +7,6 @@ from sundog import runtime
 from sundog.config.fields import quoted
 from sundog.config.model import Group, ReplicaSpec
 from sundog.control.operation_table import MAX_RESTART_WAIT_S, BadRequest
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE
 from sundog.core.messages.requests import PauseReplica, RestoreKeptData
 from sundog.daemon.components import Daemon
@@ -96,10 +95,6 @@ async def rebuild_copy(call: ClientCall, group: str, node: str, kept: str, wait_
     """The two services decide whether the copy may go, from their pools as they are at that moment."""
     if not node:
         raise BadRequest(msg("name the standby whose copy is to be dropped"))
-    if not supports(call.daemon.node.ledger.format, Feature.COPY_REBUILDS):
-        raise NotPermitted(
-            msg("a copy cannot be rebuilt until every node has been upgraded"), msg("see 'sundog status'")
-        )
     names = tuple(filter(None, kept.split(",")))
     return await run_on_source(TaskKind.REBUILD, call, group, node, wait_s, here, by, names)
 
@@ -134,14 +129,6 @@ async def locate_kept(daemon: Daemon, configured: Group, name: str, node: str) -
     return keepers.popitem()
 
 
-def require_kept_data_support(daemon: Daemon, kept: KeptDataset) -> None:
-    """A replication service of an earlier release reports no GUID."""
-    if not supports(daemon.node.ledger.format, Feature.KEPT_DATA) or not kept.guid:
-        raise NotPermitted(
-            msg("kept data cannot be used until every node has been upgraded"), msg("see 'sundog status'")
-        )
-
-
 async def discard_kept(call: ClientCall, group: str, name: str, node: str, wait_s: int, here: bool, by: str) -> Answer:
     daemon = call.daemon
     configured, spec = require_replica(daemon, group)
@@ -165,7 +152,6 @@ async def restore_kept(
     configured, spec = require_replica(daemon, group)
     _check_request(configured, node, 0)
     keeper, kept = await locate_kept(daemon, configured, name, node)
-    require_kept_data_support(daemon, kept)
     if keeper != daemon.name:
         return await _forward(call, keeper, node=keeper)
     entry = daemon.node.ledger.groups.get(group, NEW_ENTRY)

@@ -7,9 +7,8 @@ from typing import Any
 
 from sundog.config.fields import quoted
 from sundog.config.model import Group
-from sundog.control.client import Refused
 from sundog.control.operation_table import MAX_RESTART_WAIT_S, BadRequest
-from sundog.core.cause import codes, legacy
+from sundog.core.cause import codes
 from sundog.core.cause.state_words import describe_group_state
 from sundog.core.group import permits
 from sundog.core.ledger import maintenance
@@ -249,15 +248,7 @@ def _require_idle_here(daemon: Daemon, group: str, resource: str) -> None:
 
 
 async def _forward(daemon: Daemon, owner: str, request: Answer) -> Answer:
-    try:
-        return await daemon.peers.ask(owner, request, within_s=request["wait_s"] + FORWARDING_MARGIN_S)
-    except Refused as refused:
-        if legacy.refusal_code(refused.code, refused.what) != codes.UNKNOWN_OP:
-            raise
-        raise NotPermitted(
-            msg("{owner} runs an earlier version of Sundog, which cannot restart a single resource", owner=owner),
-            msg("upgrade it, or run 'sundog group restart {group}'", group=request["group"]),
-        ) from refused
+    return await daemon.peers.ask(owner, request, within_s=request["wait_s"] + FORWARDING_MARGIN_S)
 
 
 HANDLERS = {"resources": list_resources, "resource-restart": restart_resource, "preview-restart": preview_restart}

@@ -12,7 +12,6 @@ from sundog.config.site_loss import depends_on_other_site, forecast_site_losses,
 from sundog.control.replies.sites import SiteGroupPlan, SiteLoss, SitePlan
 from sundog.core.lead import abandoned_takeover, maintenance, site_plan
 from sundog.core.lead.site_plan import BLOCKED, LEFT_OFFLINE, MOVE, RUNS, START, STAYS, SiteStep
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger._node_readiness import (
     NO_OBJECTIONS,
     decode_readiness,
@@ -186,12 +185,6 @@ async def _plan_switchover(daemon: Daemon, site: str, move_votes: bool, accepts_
 
 
 def _require_movable_votes(daemon: Daemon, site: str) -> None:
-    if not supports(daemon.node.ledger.format, Feature.MOVABLE_VOTES):
-        raise NotPermitted(
-            msg("the votes cannot move while a node may run an earlier version of Sundog"),
-            msg("upgrade all nodes, or change the votes in cluster.yaml"),
-            code="site-blocked",
-        )
     absent = [node for node in site_votes.voting_nodes(daemon.cluster, site) if node not in daemon.members()]
     if absent:
         raise NotPermitted(

@@ -5,8 +5,7 @@ from collections.abc import Sequence
 from sundog.daemon.operations import Answer, ClientCall
 
 
-async def check_strays(call: ClientCall, group: str, resources: Sequence[str] = (), version: int = 0) -> Answer:
-    """Only a node of 0.6.0 sends `version`."""
+async def check_strays(call: ClientCall, group: str, resources: Sequence[str] = ()) -> Answer:
     return await call.daemon.stray_survey.check_here(group, resources)
 
 

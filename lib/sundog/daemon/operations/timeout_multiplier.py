@@ -2,13 +2,10 @@
 
 from sundog import runtime
 from sundog.control.operation_table import BadRequest
-from sundog.core.lead.maintenance import VERSION_REFUSAL
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.timeouts import MAX_MULTIPLIER, TimeoutMultiplier
 from sundog.core.messages.requests import ResetTimeouts, StretchTimeouts
 from sundog.daemon.operations import Answer, ClientCall, one_line
 from sundog.daemon.status.cluster_status import UnknownGroup
-from sundog.errors import NotPermitted
 from sundog.messages import msg
 
 
@@ -21,8 +18,6 @@ async def set_timeout_multiplier(
         raise BadRequest(msg("for_s must be from one second to one year"))
     if group and group not in call.daemon.cluster.groups:
         raise UnknownGroup(msg("there is no group {group}", group=one_line(group)), msg("see 'sundog group list'"))
-    if not supports(call.daemon.node.ledger.format, Feature.TIMEOUT_CHANGES):
-        raise NotPermitted(*VERSION_REFUSAL)
     subject = msg("timeouts of {group}", group=group) if group else msg("timeouts")
     call.log_request(
         by,

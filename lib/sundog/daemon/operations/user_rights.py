@@ -98,18 +98,15 @@ async def _ask_hosts(call: ClientCall, user: str, named: list[Right], nodes: Seq
     remove = fields.get("remove", False)
     reply = await change_local_rights(call, user, lambda: daemon.cluster_rights.change_here(user, named, remove))
     request = {"op": "allow", "user": user, "here": True, **fields}
-    needs_zones = not _list_protected_zones(call).isdisjoint(fields.get("zones", ()))
     for node, theirs in (await daemon.peers.ask_all(request, nodes, PEER_TIMEOUT_S)).items():
-        reply["hosts"][node] = _read_peer_result(node, theirs, needs_zones)
-        reply["changed"] |= theirs["ok"] and theirs.get("changed", bool(named))  # An earlier version omits it.
+        reply["hosts"][node] = _read_peer_result(node, theirs)
+        reply["changed"] |= theirs["ok"] and theirs["changed"]
     return reply
 
 
-def _read_peer_result(node: str, reply: Answer, needs_zones: bool) -> Answer:
+def _read_peer_result(node: str, reply: Answer) -> Answer:
     if not reply["ok"]:
         return {"rights": None, "error": reply["error"]}
-    if needs_zones and "zones" not in reply:
-        return {"rights": None, "error": msg("this node runs an earlier version, which cannot delegate a zone")}
     result: Answer = reply["hosts"][node]
     return result
 

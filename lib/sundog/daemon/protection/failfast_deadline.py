@@ -56,8 +56,6 @@ class DeadlineKeeper:
         self._retry: asyncio.TimerHandle | None = None
         self._waiting: list[asyncio.Future[bool]] = []
         self._sock, _ = sockets.bind_privately(own, runtime.current().create_socket)
-        sockets.remove_if_exists(own)  # an earlier release bound the socket there
-        sockets.hide_legacy_socket(peer)
         self._requested = MappedDeadline(os.path.join(os.path.dirname(peer), "deadline"), REQUESTED)
 
     @property

@@ -32,15 +32,11 @@ _ANNOUNCE_FRACTION = 0.05
 
 
 class FinalLog:
-    """Sends and receives final log lines.
+    """Sends and receives final log lines."""
 
-    `understood` returns whether all nodes run a version that knows these datagrams.
-    """
-
-    def __init__(self, lan: HeartbeatLinks, journal: AuditedJournal, understood: Callable[[], bool]) -> None:
+    def __init__(self, lan: HeartbeatLinks, journal: AuditedJournal) -> None:
         self._heartbeat_links = lan
         self._journal = journal
-        self._understood = understood
         self._store = JournalWriter(
             os.path.join(os.path.dirname(journal.path), LAST_WORDS), journal.log_line, _KEPT_BYTES, _KEPT_LINES
         )
@@ -92,7 +88,7 @@ class FinalLog:
             self._announce(entry["text"])
 
     def _announce(self, why: str, final: bool = True) -> None:
-        if self._final or not self._understood():
+        if self._final:
             return
         self._final = final
         own = [entry for entry in self._journal.last(LINES) if "host" not in entry and _is_complete(entry)]

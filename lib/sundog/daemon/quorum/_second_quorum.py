@@ -15,7 +15,6 @@ from sundog.config._dispensable_votes import list_dispensable
 from sundog.config.model import Cluster
 from sundog.control.replies.quorum import SecondQuorum
 from sundog.core.lead.forced_quorum import Survivor
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.vote import voters
 
@@ -73,7 +72,5 @@ def _remembers_votes(ledger: Ledger, survivor: Survivor) -> bool:
 
 def _could_gain_majority(cluster: Cluster, ledger: Ledger, side: set[str]) -> bool:
     """Return whether these voters become a majority if another voter's vote is set aside."""
-    if not supports(ledger.format, Feature.VOTES_SET_ASIDE):
-        return False
     admitted = ledger.admitted_voters.keys()
     return any(_is_majority(side, admitted - {name}) for name in list_dispensable(cluster, admitted))

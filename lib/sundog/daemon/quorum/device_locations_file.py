@@ -1,25 +1,22 @@
 """Holds the quorum devices that the core has located (core/vote/voter_locator.py), for their workers.
 
-A ledger before format 5 has no locations, so a file keeps them across a restart. It is deleted after the upgrade.
+A ledger before format 5 has no locations, so the releases of that time kept them in a file. It is read until the format
+has been raised, and then deleted.
 """
 
-import dataclasses
 import json
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from sundog.atomic_files import write_atomically
 from sundog.config.model import Cluster, DiskHolder, PassiveHolder, WitnessHolder, ZooKeeperHolder
-from sundog.core.ledger._features import Feature, supports
+from sundog.core.ledger._features import is_obsolete
 from sundog.core.ledger.ledger import Ledger
 from sundog.errors import ConfigProblem
-from sundog.json_lines import encode_line
 from sundog.messages import msg
 
 _DEVICE_CLASSES: Mapping[str, Any] = {known.kind: known for known in (DiskHolder, WitnessHolder, ZooKeeperHolder)}
-_NEWER_FIELDS = ("devices", "certificate", "client_certificate")
 
 
 class QuorumDeviceRegistry:
@@ -41,33 +38,17 @@ class QuorumDeviceRegistry:
             ) from None
 
     def update(self, cluster: Cluster, keep: Iterable[str]) -> None:
-        """Record the devices of `cluster`, and keep those other devices that `keep` names.
-
-        The file is durable on return.
-        """
+        """Record the devices of `cluster`, and keep those other devices that `keep` names."""
         kept = {name: self.devices[name] for name in keep if name in self.devices}
-        self._store({**kept, **cluster.holders, **cluster.heartbeat_disks})
+        self.devices = {**kept, **cluster.holders, **cluster.heartbeat_disks}
 
     def follow(self, devices: dict[str, PassiveHolder], ledger: Ledger) -> None:
-        """Switch to the core's devices, and store them unless the ledger does."""
-        if not supports(ledger.format, Feature.VOTER_LOCATIONS):
-            self._store(devices)
-        elif not self._is_file_deleted:
+        """Switch to the core's devices."""
+        if not (self._is_file_deleted or is_obsolete(ledger.format)):
             self._is_file_deleted = True
             with suppress(OSError):
                 Path(self._path).unlink()
         self.devices = devices
-
-    def _store(self, new: dict[str, PassiveHolder]) -> None:
-        if new != self.devices:
-            self.devices = new
-            specs = {name: {"kind": device.kind, **_serialize_device(device)} for name, device in sorted(new.items())}
-            write_atomically(self._path, encode_line(specs))
-
-
-def _serialize_device(device: PassiveHolder) -> dict[str, Any]:
-    """Return the device's fields. Unused fields that earlier versions do not know are left out."""
-    return {key: value for key, value in dataclasses.asdict(device).items() if key not in _NEWER_FIELDS or value}
 
 
 def _deserialize_device(kind: str, **values: Any) -> PassiveHolder:

@@ -2,7 +2,6 @@
 
 from collections.abc import Callable
 
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.member._gaps import WINDOW_S
 from sundog.core.member.membership import NEVER
 from sundog.core.member.reachability import Contact, Contacts
@@ -48,8 +47,6 @@ class PeerContacts:
         found = self._list_entries(key)
         if not key.startswith(LINK_PREFIX):
             return found
-        if not supports(self._daemon.node.ledger.format, Feature.LOST_NETWORKS):
-            return dict.fromkeys(self._peers.up(), _UNLISTED_LINK)
         return {node: found[node] or steady or _UNLISTED_LINK for node, steady in self._list_entries(LINK).items()}
 
     def _list_entries(self, key: str) -> dict[str, Contacts]:
@@ -57,7 +54,7 @@ class PeerContacts:
         return {**in_notes, **self._read_replies("contacts", key)}
 
     def list_routes(self, subnet: str) -> dict[str, Contacts]:
-        """Return the routers that work for each node that has just replied. Earlier versions list none."""
+        """Return the routers that work for each node that has just replied."""
         return self._read_replies("routes", subnet)
 
     def _read_replies(self, field: str, key: str) -> dict[str, Contacts]:

@@ -258,7 +258,7 @@ class NetworkWatch:
     def _log_impaired(self) -> None:
         daemon = self._daemon
         impaired = self.list_impaired()
-        for problem in find_network_problems(daemon.name, impaired, daemon.node.ledger.format):
+        for problem in find_network_problems(daemon.name, impaired):
             if problem.name not in self._impaired:
                 daemon.log("NETWORK-IMPAIRED", "warning", problem.message, node=daemon.name)
         for network in sorted(self._impaired - impaired.keys() - {loss.subnet for loss in self._reported}):

@@ -12,7 +12,6 @@ from functools import partial
 
 from sundog import runtime
 from sundog.control.operation_table import BadRequest
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE
 from sundog.core.messages import effects, events
 from sundog.core.messages.replicas import NO_ROLE, ReplicaOrder
@@ -89,14 +88,11 @@ class ReplicationBridge:
         duties = (translation.build_duty(daemon.cluster, daemon.name, order) for order in orders)
         is_waiting = self._awaits_orders and not orders
         shared = tuple(sorted(self._shared.names | self._list_shared()))
-        may_downgrade = not supports(daemon.node.ledger.format, Feature.LOCAL_SNAPSHOTS)
         listed = tuple(filter(None, duties))
         groups = daemon.cluster.groups.values()
         on_shared_pools = {group.replica.dataset for group in groups if group.replica and group.pool_group}
         elsewhere = tuple(sorted(on_shared_pools.difference(shared)))
-        return DutyList(
-            daemon.cluster.name, daemon.name, listed, tuple(self._tasks), is_waiting, shared, may_downgrade, elsewhere
-        )
+        return DutyList(daemon.cluster.name, daemon.name, listed, tuple(self._tasks), is_waiting, shared, elsewhere)
 
     @contextlib.contextmanager
     def subscribe(self, changed: asyncio.Event) -> Iterator[None]:

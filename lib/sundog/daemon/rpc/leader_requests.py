@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import Callable
 
-from sundog.core.cause import codes, legacy
+from sundog.core.cause import codes
 from sundog.core.messages import effects, events, request_codec
 from sundog.core.messages.requests import LeaderRequest
 from sundog.errors import NotPermitted
@@ -52,7 +52,7 @@ class LeaderClient:
             raise NotPermitted(
                 reply.text,
                 reply.remedy,
-                code=legacy.refusal_code(reply.code, reply.text),
+                code=reply.code,
                 fields=request_codec.subject_of(request),
             )
         return reply

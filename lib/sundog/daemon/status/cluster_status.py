@@ -383,7 +383,7 @@ async def explain_group(daemon: StatusContext, group: str, reports: Mapping[str,
         verdict_codes = {**verdict_codes, **dict.fromkeys(down, CODE_EXCLUDED)}
     entry = daemon.node.ledger.groups.get(group, GroupEntry())
     candidates = with_current_owner(
-        (Candidate(node, verdict, verdict_codes.get(node, "")) for node, verdict in verdicts.items()), entry
+        (Candidate(node, verdict, verdict_codes[node]) for node, verdict in verdicts.items()), entry
     )
     replica = daemon.replica_statuses().get(group)
     extras: ExplanationExtras = {} if replica is None else {"replica": replica}

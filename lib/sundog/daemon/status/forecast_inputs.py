@@ -4,8 +4,7 @@ from collections.abc import Collection
 from typing import Protocol
 
 from sundog.control.replies.availability import GroupStandbys
-from sundog.core.lead import _dry_run, ledger_planner, maintenance
-from sundog.core.ledger._features import Feature, supports
+from sundog.core.lead import _dry_run, ledger_planner
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE
 from sundog.core.messages.requests import QueryFitness
 from sundog.core.placement import manual_standbys, survivor_forecast
@@ -24,21 +23,12 @@ class StandbyQueryContext(Coordinator, Protocol):
     peers: PeerClient
 
 
-def can_query_conditions(daemon: Coordinator) -> bool:
-    return daemon.node.leader is not None and supports(daemon.node.ledger.format, Feature.STRUCTURED_FINDINGS)
-
-
 async def query_conditions(daemon: Coordinator, group: str = "") -> NodeConditions:
     """Return the leader's view of the nodes, or as much as a request for `group` needs. Raises NotPermitted."""
     if daemon.node.leader is None:
         raise NotPermitted(
             msg("there is no leader, and only the leader knows which nodes can run a group"),
             msg("see 'sundog status'; 'sundog simulate --config FILE' works without a cluster"),
-        )
-    if not supports(daemon.node.ledger.format, Feature.STRUCTURED_FINDINGS):
-        raise NotPermitted(
-            msg("not every node is known to run a Sundog version that supports forecasts"),
-            maintenance.VERSION_REFUSAL[1],
         )
     reply = await daemon.request(QueryFitness(group))
     return _dry_run.read_conditions(reply, daemon.cluster, daemon.node.ledger)

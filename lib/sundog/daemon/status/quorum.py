@@ -288,7 +288,6 @@ def _outdated_store_remedy(daemon: QuorumContext, name: str) -> str:
 
 def _tie_breaker_state(daemon: QuorumContext) -> tuple[bool, str]:
     """Return whether the tie-breaker can vote on this node, and its state. Each node casts that vote for itself."""
-    # A console of an earlier version takes a state that begins with "stands by:" or "votes" as a working vote.
     if not daemon.pinger.state().get("reached"):
         return False, msg(
             "too few ping targets respond on this node: {targets}", targets=daemon.pinger.describe_targets()
@@ -315,10 +314,7 @@ def _voter_state(
     leader: str | None,
     ledger: Ledger,
 ) -> tuple[bool, str]:
-    """Return whether the voter responds with a vote that counts, and its state as text.
-
-    A console of an earlier version takes a state that begins with "answers" or "votes" as a working vote.
-    """
+    """Return whether the voter responds with a vote that counts, and its state as text."""
     if (
         seen_store_id
         and ledger.distrusted.get(name) == seen_store_id

@@ -7,7 +7,6 @@ from typing import Any, Protocol
 
 from sundog import polling
 from sundog.config.model import Group, Resource
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOPPING, Stray
 from sundog.core.recovery.retries import transitive_dependencies
 from sundog.daemon.config.rollout import ConfigRollout
@@ -33,10 +32,8 @@ Replies = Mapping[str, Mapping[str, Any]]  # by node
 
 def _has_copy(node: str, reply: Mapping[str, Any], group: str, resource: Resource) -> bool:
     """Return whether a node's reply has a copy of the resource as it is configured here."""
-    if "copies" not in reply:  # an earlier release names only the group
-        return bool(reply.get("strays"))
     stray = Stray(node, False, holds=tuple(reply.get("holds", {}).get(group, ())))
-    return f"{group}.{resource.name}" in reply["copies"] and stray.includes(resource.name, resource.holds)
+    return f"{group}.{resource.name}" in reply.get("copies", ()) and stray.includes(resource.name, resource.holds)
 
 
 def _describe_stray(group: str, stray: Stray) -> str:
@@ -109,12 +106,9 @@ class StraySurvey:
             if (resource.name in needed and has_activity_check(resource))
             or (resource.name in names and probe_command(resource))
         ]
-        ledger_format = self._daemon.node.ledger.format
-        if not checked or not supports(ledger_format, Feature.STRAYS):
+        if not checked:
             return {}
-        request: dict[str, Any] = {"op": "check-strays", "group": group.name}
-        if supports(ledger_format, Feature.NAMED_STRAYS):
-            request["resources"] = checked
+        request = {"op": "check-strays", "group": group.name, "resources": checked}
         replies = await self._peers.ask_all(request, self._peers.up(), _BEFORE_START_S)
         for (node, reply), resource in product(replies.items(), starting):
             if _has_copy(node, reply, group.name, resource):
@@ -144,7 +138,7 @@ class StraySurvey:
     async def check_all(self, group: str = "") -> str:
         """Check all nodes, and wait until the ledger has their results. Return a note for the operator, or ""."""
         daemon = self._daemon
-        if not supports(daemon.node.ledger.format, Feature.STRAYS) or daemon.node.leader is None:
+        if daemon.node.leader is None:
             return ""
         peers = self._peers.up()
         results = await asyncio.gather(self.check_here(group), *(self._check_peer(node, group) for node in peers))

@@ -124,7 +124,7 @@ def skip_empty(
     ZFS receives past empty snapshots, except into an encrypted dataset. Where it lacks `written`, a snapshot that
     `may_stay` counts as empty until a receive fails. A later one that is `needed` makes `place` a branch point.
     """
-    if place.dataset.name not in inventory.working or place.dataset.encryption_root or inventory.view.may_downgrade:
+    if place.dataset.name not in inventory.working or place.dataset.encryption_root:
         return place
     if any(each.guid in needed for each in place.later):
         return place

@@ -57,7 +57,6 @@ class RoundTransfer:
         expected = record.expected if record.expected_timeline == manifest.round.timeline else frozenset()
         self.received = (expected | inventory.lineage_of_guids(record.retired)) - self._local
         self.is_diverged = record.round is not None and not is_proven_ancestor(record.round, manifest)
-        self._barriers = self._list_barriers() if inventory.view.may_downgrade else set()
         self.bases: dict[str, SnapshotPlace | None] = {}
         self.holders: dict[str, Dataset] = {}
         self.missing: dict[str, int] = {}  # the number of the first snapshot to receive
@@ -127,15 +126,6 @@ class RoundTransfer:
             return snapshot.written != 0 or not is_round_snapshot(snapshot)
         return self._is_foreign(snapshot)
 
-    def _list_barriers(self) -> set[int]:
-        """Return the snapshots that must not become local ones of the live tree, so that no base may follow them."""
-        return {
-            each.guid
-            for name, dataset in self.inventory.datasets.items()
-            for each in dataset.snapshots
-            if self._is_foreign(each) and not (each.guid in self._local and name in self.inventory.working)
-        }
-
     def _find_usable(self, wanted: ManifestDataset, guid: int) -> SnapshotPlace | None:
         """Return the best place of a snapshot from which `wanted` can go on."""
         parent = self._parent_of(wanted)
@@ -144,8 +134,6 @@ class RoundTransfer:
             for each in self.inventory.find(guid)
             if not wanted.name or can_branch_below(self.inventory, each.dataset, parent)
         ]
-        if self._barriers:
-            places = [each for each in places if self._barriers.isdisjoint(self.inventory.lineage([each]))]
         working = self.inventory.working
         return max(places, key=lambda each: (each.dataset.name in working, not each.later), default=None)
 

@@ -18,6 +18,7 @@ import sys
 import time
 from collections.abc import Mapping
 from collections.abc import Set as AbstractSet
+from typing import Any
 
 from sundog import fmris
 from sundog.platforms.processes import is_process_alive, send_signal, wait_for_exit
@@ -28,6 +29,7 @@ from sundog.system import host_speed, process
 from sundog.system.run import CommandFailed, Run
 
 MARK = "sundog/legacy_start"
+_MAX_TIMEOUT_S = 9 * 60.0  # the longest that 0.1.0 accepted
 #: Every later release gives each exec instance this property group.
 _NEWER_GROUP = "start"
 _SERVER = "server"
@@ -47,6 +49,13 @@ def may_leave_no_process(run: Run, fmri: str, start: str, known: Mapping[str, st
     if _identity_key(_SERVER, fmri, start) in known:
         return False
     return _identity_key(_ONESHOT, fmri, start) in known or _is_candidate(run, fmri, start)
+
+
+def could_be_inherited(params: Any) -> bool:
+    """Return whether 0.1.0 had all the keys and the timeouts of these parameters."""
+    later_values = (params.pidfile, params.oneshot, params.background, params.environment)
+    limits = filter(None, (params.timeout, params.stop_timeout))
+    return all(value is None for value in later_values) and all(limit.seconds <= _MAX_TIMEOUT_S for limit in limits)
 
 
 def read_identities(run: Run, fmri: str, start: str) -> dict[str, str]:

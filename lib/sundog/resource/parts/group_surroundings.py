@@ -23,16 +23,13 @@ class GroupSurroundings(NamedTuple):
     is_only_server: bool = False  # no other resource could serve clients at these addresses
     follows_script: bool = False  # it needs a resource of one of the script types
     has_foreign_scripts: bool = False
-    may_record: bool = False  # every node keeps the record of the server's paths up to date when it is the owner
 
 
 def parse_surroundings(fields: Mapping[str, Any]) -> GroupSurroundings:
     return GroupSurroundings(**{name: fields[name] for name in GroupSurroundings._fields if name in fields})
 
 
-def describe_surroundings(
-    groups: Mapping[str, "Group"], group: "Group", server: "Resource", may_record: bool
-) -> GroupSurroundings:
+def describe_surroundings(groups: Mapping[str, "Group"], group: "Group", server: "Resource") -> GroupSurroundings:
     foreign = [resource for other in groups.values() if other.name != group.name for resource in other.resources]
     return GroupSurroundings(
         has_standbys=len(group.nodes) > 1,
@@ -49,7 +46,6 @@ def describe_surroundings(
         ),
         follows_script=any(resource.type in _SCRIPT_TYPES for resource in _list_needed(group, server)),
         has_foreign_scripts=any(resource.type in _SCRIPT_TYPES for resource in foreign),
-        may_record=may_record,
     )
 
 

@@ -4,8 +4,7 @@ from typing import Any
 
 import pytest
 
-from sundog.core.cause import legacy
-from sundog.core.cause.codes import STOP_ABORTED, Cause
+from sundog.core.cause.codes import STOP_ABORTED
 from sundog.procedures.group_outcome import (
     GroupGoal,
     awaits_replica_reports,
@@ -13,7 +12,7 @@ from sundog.procedures.group_outcome import (
     has_progressed,
     placement_failure,
 )
-from unit.coordinator import GIVEN_UP, group
+from unit.coordinator import aborted_stop, group
 
 
 def outcome_of(request: str, node: str, before: Any, now: Any) -> Any:
@@ -92,12 +91,8 @@ def test_a_new_replicated_group_waits_only_for_reports_that_can_come(source, sta
     assert not awaits_replica_reports(OFF)
 
 
-def test_aborted_stop_has_the_legacy_ledger_text() -> None:
-    assert legacy.text_of((Cause(STOP_ABORTED, detail="a shell sits in /tank"),)) == GIVEN_UP + "a shell sits in /tank"
-
-
 def test_aborted_restart_warns_that_a_forced_stop_may_leave_the_group_down() -> None:
-    now = group(why=GIVEN_UP + "it would not start again", cause={"code": STOP_ABORTED})
+    now = group(why=aborted_stop("it would not start again")["why"], cause={"code": STOP_ABORTED})
     assert "even if it cannot start again" in find_outcome(GroupGoal("restart", "web", "", group()), now).remedy
 
 

@@ -153,7 +153,7 @@ def test_only_nodes_that_are_known_to_see_the_pool_are_proposed():
 
 
 def test_a_cluster_of_an_earlier_version_takes_typed_names_but_no_pick_on_trust():
-    older = {"ok": False, "error": "unknown op 'inventory'"}
+    older = {"ok": False, "code": "unknown-op", "error": "unknown op 'inventory'"}
     typed = {"kind": "zone", "zone_name": "web1", "zone_path": "/shop/web1", "pool_name": "shop", "address": "10.0.0.9"}
     result = plan(typed, older)
     assert result["offers"]["gaps"][0]["code"] == "older-cluster"

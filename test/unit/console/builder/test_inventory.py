@@ -81,7 +81,7 @@ def test_silent_and_older_nodes_are_told_apart():
             "n1": {"ok": True, "nodes": {"n1": "listed"}, "missing": {}},
             "n2": {"ok": False, "error": "timed out", "unreachable": True, "older": False},
             "n3": {"ok": False, "error": "accepts no requests", "unreachable": True, "older": True},
-            "n4": {"ok": False, "error": "unknown op 'inventory'"},
+            "n4": {"ok": False, "code": "unknown-op", "error": "unknown op 'inventory'"},
             "n5": {"ok": True, "nodes": {}, "missing": {"n5": {"code": "failed", "error": "too slow"}}},
         }
     )

@@ -147,31 +147,24 @@ def test_man_in_the_middle_with_own_certificate_receives_no_request(tmp_path):
     asyncio.run(asyncio.wait_for(scene(), 20))
 
 
-def first_release_proof(challenge: bytes, digest: bytes) -> bytes:
-    """Compute the proof of the key as the first release does."""
-    return hmac.digest(KEY, b"bundle" + challenge + digest, "sha256")
-
-
-def test_first_release_nodes_can_serve_and_fetch(tmp_path):
+def test_bundle_is_neither_sent_nor_fetched_in_clear_text(tmp_path):
     digest = bytes.fromhex(BUNDLE.digest)
 
-    async def give(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        challenge = os.urandom(32)
-        writer.write(challenge)
-        assert await reader.readexactly(64) == digest + first_release_proof(challenge, digest)
-        writer.write(len(BUNDLE.packed()).to_bytes(4, "big") + BUNDLE.packed())
+    async def greet_without_tls(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        writer.write(os.urandom(32) + len(BUNDLE.packed()).to_bytes(4, "big") + BUNDLE.packed())
         writer.close()
 
     async def scene() -> None:
-        old = await asyncio.start_server(give, "127.0.3.1", 0)
-        assert await fetch_bundle([old.sockets[0].getsockname()], KEY, BUNDLE.digest) == BUNDLE
-        old.close()
+        plain = await asyncio.start_server(greet_without_tls, "127.0.3.1", 0)
+        with pytest.raises(FetchFailed):
+            await fetch_bundle([plain.sockets[0].getsockname()], KEY, BUNDLE.digest)
+        plain.close()
         server = make_server(tmp_path)
         await server.open([("127.0.3.1", 0)])
         reader, writer = await asyncio.open_connection(*address_of(server))
         challenge = await reader.readexactly(32)
-        writer.write(digest + first_release_proof(challenge, digest))
-        assert (await reader.read(1 << 20))[4:] == BUNDLE.packed()
+        writer.write(digest + hmac.digest(KEY, b"bundle" + challenge + digest, "sha256"))
+        assert await reader.read(1 << 20) == b""
         writer.close()
         await server.close()
 

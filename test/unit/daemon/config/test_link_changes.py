@@ -11,7 +11,7 @@ from virtual.resources import Task
 from virtual.three_nodes import SOURCE
 
 TEXT = SOURCE.format(key="/etc/sundog/key", net=1, more=2, port=3121, start="/bin/true")
-NEW = Ledger(format=2)
+NEW = Ledger()
 
 
 def check(before, after, ledger=NEW, **states):
@@ -32,8 +32,7 @@ def test_remaining_link_must_be_up_unless_its_node_is_down():
     "before, after, ledger, said",
     [
         ("3121", "3122", NEW, "no heartbeat link between n1 and n2 stays"),
-        ("2s", "3s", Ledger(), "until all nodes have this version"),
-        ("2s", "3s", Ledger(format=2, chosen_alone_by="n1"), "n1 runs without the other node"),
+        ("2s", "3s", Ledger(chosen_alone_by="n1"), "n1 runs without the other node"),
     ],
 )
 def test_refusal_gives_reason(before, after, ledger, said):

@@ -12,6 +12,7 @@ import pytest
 from sundog import runtime
 from sundog.config.load import parse
 from sundog.config.membership_edits import without_node
+from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger, Member
 from sundog.core.messages.effects import FetchConfig
 from sundog.daemon.config import retries, rollout
@@ -107,7 +108,7 @@ class RolloutFixture:
     async def apply(self, source: str) -> dict[str, Any]:
         settlement = self.settlement
         plan = make_plan(settlement, settlement.cluster, await settlement.parse_config(source, {}), None)
-        return await submit(settlement, plan, in_steps=True)
+        return await submit(settlement, plan)
 
     async def until(self, claim: Callable[[], Any]) -> None:
         while not claim():
@@ -471,18 +472,16 @@ def test_a_value_that_svccfg_cannot_read_is_refused_on_the_control_socket_too(tm
     play(scene)
 
 
-def test_monitors_wait_until_every_node_can_read_them(tmp_path: Path) -> None:
-    watched = NEW + "    monitors: {page: {type: tcp, port: 80}}\n"
+def test_new_setting_waits_until_every_node_can_read_it(tmp_path: Path) -> None:
+    accepted = NEW + "no_tie_breaker: accept\n"
 
     async def scene() -> None:
         (tmp_path / "etc").mkdir()
         one = RolloutFixture(tmp_path)
-        with pytest.raises(SundogError, match="monitors: not every node is known to run a version that has this"):
-            await one.apply(watched)
-        with pytest.raises(SundogError, match="alerts: not every node.*just after a start, wait a few"):
-            await one.apply(NEW + "alerts: {ops: {type: syslog}}\n")
-        one.settlement.ledger = lambda: Ledger(format=2)
-        assert (await one.apply(watched))["ok"]
+        with pytest.raises(SundogError, match="no_tie_breaker: not every node.*just after a start, wait a few"):
+            await one.apply(accepted)
+        one.settlement.ledger = lambda: Ledger(format=formats.NEWEST)
+        assert (await one.apply(accepted))["ok"]
 
     play(scene)
 
@@ -497,23 +496,6 @@ def test_node_missing_from_active_configuration_waits_and_logs_remedy(tmp_path: 
         assert "sundog node add n1" in one.told[0][1] and not one.happened
         with pytest.raises(ConfigProblem, match="this node, n1, is not in the new configuration"):
             await one.apply(without.source)
-
-    play(scene)
-
-
-def test_removed_node_gives_up_its_vote_first(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(rollout, "_COMMIT_TIMEOUT_S", 0.0)
-
-    async def scene() -> None:
-        one = RolloutFixture(tmp_path)
-        without = without_node(OLD, "n2")
-        one.settlement.ledger = lambda: Ledger(voters={"n1": "a", "n2": "b"})
-        answer = await one.apply(without)
-        kept = one.shelf.get(one.asked[0])
-        assert answer["leaving"] == {"n2": "n2 votes"} and kept is not None and "votes: 0" in kept.source
-        one.settlement.ledger = lambda: Ledger(voters={"n1": "a"})
-        answer = await one.apply(without)
-        assert "leaving" not in answer and one.asked[-1] == Bundle(without).digest
 
     play(scene)
 

@@ -12,7 +12,6 @@ from sundog.daemon.config.bundle_store_and_transfer import ConfigStoreError
 from sundog.daemon.config_changes import group_restart, preflight
 from sundog.errors import SundogError
 from sundog.units import Unit
-from unit.core.earlier_leader import forget_requests
 from unit.daemon.config_changes.operator import (
     play,  # noqa: F401  (fixture)
 )
@@ -48,11 +47,7 @@ def test_a_group_restarts_only_with_consent_and_where_it_ran(play, monkeypatch):
     play(scene)
 
 
-@pytest.mark.parametrize("earlier, requests", [(False, 3), (True, 5)])
-def test_groups_restart_together_and_singly_under_an_earlier_leader(play, monkeypatch, earlier, requests):
-    if earlier:
-        forget_requests(monkeypatch, "offline-each", "online-each", "clear-each")
-
+def test_groups_restart_together(play):
     async def scene(cluster, ann):
         before = cluster["n3"].run.node.ledger
         file = ann.file(cluster.text("/bin/other").replace("start: second", "start: third"))
@@ -61,7 +56,7 @@ def test_groups_restart_together_and_singly_under_an_earlier_leader(play, monkey
         assert [(one.state, one.owner, one.epoch) for one in after.groups.values()] == [
             ("online", one.owner, one.epoch + 1) for one in before.groups.values()
         ]
-        assert len(after.recent_requests) - len(before.recent_requests) == requests
+        assert len(after.recent_requests) - len(before.recent_requests) == 3
 
     play(scene)
 

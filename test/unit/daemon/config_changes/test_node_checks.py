@@ -164,13 +164,6 @@ def test_only_the_advice_to_stop_an_adoptable_resource_is_replaced(monkeypatch: 
     assert warning.endswith("the group adopts it") == (code == "active-here")
 
 
-@pytest.mark.parametrize("fields", [{"lacks": NO_POOL}, {}], ids=["with lacks", "only warnings"])
-def test_sentences_of_an_earlier_release_become_findings(fields: dict) -> None:
-    reply = {"warnings": ["group db: data: this host has no pool tank"], **fields}
-    (finding,) = node_checks._read_findings(reply, cluster(OLD).groups["db"])
-    assert finding == Finding("unspecified", "data", ERROR, "this host has no pool tank")
-
-
 @pytest.mark.parametrize("codes, errors", [(("active-here", ADOPTABLE), 0), (("active-here",), 1)])
 def test_a_running_group_may_gain_a_resource_that_it_can_adopt(codes: tuple[str, ...], errors: int) -> None:
     result = {"errors": [], "warnings": [], "lacks": {}, "unfit": [], "findings": {}}

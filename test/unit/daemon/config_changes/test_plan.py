@@ -82,7 +82,7 @@ def test_link_change_is_validated_again_when_remaining_link_fails(tmp_path):
         spare = "  spare: {type: lan, network: 127.0.1.0/24}\n"
         two_links = OLD.replace("0.1]", "0.1, 127.0.1.1]").replace("0.2]", "0.2, 127.0.1.2]") + spare
         here.settlement.cluster = await here.settlement.parse_config(two_links, {})
-        plan = await plan_for(here, OLD, Ledger(format=2))
+        plan = await plan_for(here, OLD, Ledger())
         assert plan.refusal is None
         states["private"] = "down"
         with pytest.raises(ConfigProblem, match="only private would stay"):

@@ -10,6 +10,7 @@ from sundog.cli.parts.dry_run import format_preview
 from sundog.config.diff import diff
 from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.placement.forecast import stable_ledger
+from sundog.core.placement.group_placement import conditions_from_ledger
 from sundog.daemon._readiness.node_findings import list_fence_tests
 from sundog.daemon.config_changes import group_request_preview
 from sundog.daemon.config_changes.impact import forecast_impacts
@@ -35,7 +36,6 @@ def mock_daemon_on_n2(configured):
     daemon.node.ledger = stable_ledger(configured)
     daemon.rollout.layout_errors = {}
     daemon.child_runner.call = AsyncMock(return_value={})
-    daemon.explain = AsyncMock(return_value={"candidates": []})
     daemon.peers.ask = AsyncMock(side_effect=lambda node, asked, _: {"obstacles": [f"a shell in {asked['group']}"]})
     daemon.group_runner.active.return_value = ()
     daemon.list_relayed_nodes.return_value = ()
@@ -53,7 +53,12 @@ def mock_daemon_on_n2(configured):
     ],
     ids=["together", "after"],
 )
-def test_preview_names_related_groups_and_their_blocking_processes(text, asked, said):
+def test_preview_names_related_groups_and_their_blocking_processes(text, asked, said, monkeypatch):
+    async def query_conditions(daemon, group):
+        return conditions_from_ledger(daemon.cluster, daemon.node.ledger, {})
+
+    monkeypatch.setattr(group_request_preview.forecast_inputs, "query_conditions", query_conditions)
+
     async def shown():
         configured = cluster(text)
         return "\n".join(

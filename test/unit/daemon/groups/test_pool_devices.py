@@ -32,7 +32,7 @@ ONLY_A = status("c0t1d0 ONLINE 0", f"{B} UNAVAIL 0")
 
 
 class Owner:
-    def __init__(self, answer, ledger_format=formats.THIRD, resources=(DATA,)):
+    def __init__(self, answer, ledger_format=formats.OLDEST, resources=(DATA,)):
         self.ledger = Ledger(groups={"db": ENTRY}, format=ledger_format)
         self.events = asyncio.Queue()
         self.codes = []
@@ -124,15 +124,6 @@ def test_a_pool_is_a_problem_in_health_until_its_devices_can_be_recorded(fault):
         owner.ledger = sound
         await owner.watch.record_now("db", FMRI)
         assert not list(owner.watch.list_problems("n1"))
-
-    run_in_virtual_time(scenario())
-
-
-def test_nothing_is_checked_while_a_node_of_an_earlier_version_is_a_member():
-    async def scenario():
-        owner = Owner(ONLY_A, formats.SECOND)
-        await owner.watch.record_now("db", FMRI)
-        assert not owner.script.asked
 
     run_in_virtual_time(scenario())
 

@@ -26,7 +26,7 @@ FAILURE = Failure("n1", 1, "db: it does not answer", True, failure_causes.UNCHEC
 
 
 def ledger(state=ONLINE, owner="n2", failure=FAILURE):
-    return Ledger(groups={"web": GroupEntry(state, owner, 4, failures=(failure,))}, format=formats.THIRD)
+    return Ledger(groups={"web": GroupEntry(state, owner, 4, failures=(failure,))}, format=formats.OLDEST)
 
 
 def test_a_check_is_due_once_the_group_has_left_and_while_it_can_change_anything():
@@ -35,7 +35,6 @@ def test_a_check_is_due_once_the_group_has_left_and_while_it_can_change_anything
         ledger(STOPPING, "n1"),
         ledger(failure=replace(FAILURE, cause=failure_causes.UNEXPLAINED)),
         ledger(failure=replace(FAILURE, node="n3")),
-        replace(ledger(), format=formats.SECOND),
     ):
         assert failure_rechecks.failures_to_recheck(other, "n1") == {}
 

@@ -37,7 +37,7 @@ async def note(folder, pool_answers, probe_answer):
         log=print,
         members=lambda: ["n1"],
         rollout=SimpleNamespace(cluster=parse(SOURCE, name="cluster.yaml", types=parameters(), files={})),
-        node=SimpleNamespace(leader="n1", ledger=Ledger(format=formats.THIRD)),
+        node=SimpleNamespace(leader="n1", ledger=Ledger(format=formats.OLDEST)),
         group_runner=SimpleNamespace(snapshots=SimpleNamespace(latest={})),
     )
     host = SimpleNamespace(check_activity=lambda _: pool_answers, run_probe=lambda _: probe_answer)

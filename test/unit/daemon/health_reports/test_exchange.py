@@ -208,7 +208,7 @@ def test_problem_keeps_its_age_when_leader_dies_and_lone_node_reports_no_quorum(
             ],
             (last,),
         )
-        printed = render_overview(status, {}, TerminalSize()).splitlines()
+        printed = render_overview(status, TerminalSize()).splitlines()
         assert any(line.startswith("  no quorum: ") and "2 of 3 votes" in line for line in printed), printed
         assert (status["groups"]["web"]["serving"], status["groups"]["web"]["resources"]) == (None, {"app": "unknown"})
         assert all("network" in one["remedy"] for one in status["problems"] if one["code"] == "node-down")

@@ -14,7 +14,6 @@ from sundog.daemon.protection.failfast_settings import FailfastSettings
 from sundog.daemon.protection.host_health import HostHealth, HostProblem
 from sundog.daemon.protection.host_probes import ProbeThread, check_disk_write, check_memory, check_process_start
 from sundog.solaris.ipmitool import missing_prerequisites
-from sundog.terminal._legacy_status import host_problem_lines
 from unit.components import ignore
 from virtual import threads
 from virtual.process import run_in_virtual_time
@@ -143,12 +142,6 @@ def test_hung_root_disk_is_not_written_to_the_journal():
     host.look("root_disk", 30.0, None)
     assert (host.ends, host.told) == (1, [])
     assert host.health.status()["root_disk"] == "root_disk: the host does not respond"
-    assert host_problem_lines(
-        {"node": "n1", "host": {**host.health.status(), "failfast": {"watchdog": "failing"}}}
-    ) == [
-        "n1 is unhealthy: root_disk: the host does not respond",
-        "n1: the hardware watchdog does not accept commands",
-    ]
     host.health.close()
 
 

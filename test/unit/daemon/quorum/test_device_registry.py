@@ -1,8 +1,11 @@
 """The set of quorum devices that a node writes to, across configuration changes and restarts."""
 
-from dataclasses import replace
+import json
+from dataclasses import asdict
 
 from sundog.config.model import Cluster, DiskHolder, WitnessHolder, ZooKeeperHolder
+from sundog.core.ledger import formats
+from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.effects import WriteDisk
 from sundog.core.messages.frames import Block
 from sundog.daemon.quorum.device_locations_file import QuorumDeviceRegistry
@@ -30,13 +33,12 @@ class FakeWorker:
 
 
 def test_removed_device_stays_registered_while_needed(tmp_path) -> None:
-    path = str(tmp_path / "holders")
-    QuorumDeviceRegistry(path).update(cluster(d1="/dev/a"), ())
-    QuorumDeviceRegistry(path).update(cluster(), ["d1"])
-    assert QuorumDeviceRegistry(path).devices == {"d1": DiskHolder("d1", "/dev/a")}
-    racks = QuorumDeviceRegistry(path)
-    racks.update(cluster(), ())
-    assert QuorumDeviceRegistry(path).devices == {}
+    registry = QuorumDeviceRegistry(str(tmp_path / "holders"))
+    registry.update(cluster(d1="/dev/a"), ())
+    registry.update(cluster(), ["d1"])
+    assert registry.devices == {"d1": DiskHolder("d1", "/dev/a")}
+    registry.update(cluster(), ())
+    assert registry.devices == {}
 
 
 def test_worker_is_created_on_demand_replaced_with_its_device_and_closed_when_unused(tmp_path) -> None:
@@ -68,6 +70,11 @@ def test_every_kind_of_device_is_restored_from_file(tmp_path) -> None:
         "w1": WitnessHolder("w1", "10.9.0.9", 4000),
         "zk": ZooKeeperHolder("zk", ("10.0.0.5:2181", "10.0.0.6:2181"), "/shop", "sundog", "/etc/sundog/zk"),
     }
-    path = str(tmp_path / "holders")
-    QuorumDeviceRegistry(path).update(replace(cluster(), holders=every), ())
-    assert QuorumDeviceRegistry(path).devices == every
+    path = tmp_path / "holders"
+    path.write_text(json.dumps({name: {"kind": device.kind, **asdict(device)} for name, device in every.items()}))
+    registry = QuorumDeviceRegistry(str(path))
+    assert registry.devices == every
+    registry.follow(every, Ledger(version=5, format=formats.FOURTH))
+    assert path.exists()
+    registry.follow(every, Ledger(version=6, format=formats.OLDEST))
+    assert not path.exists()

@@ -5,9 +5,8 @@ import ipaddress
 
 import pytest
 
-from sundog.core.ledger import formats
-from sundog.core.ledger._features import Feature
 from sundog.monitord.health_state import BAD, ProbeResult
+from sundog.net._forwarding import IndirectPaths
 from sundog.platforms.addresses import NextHop
 from virtual.cluster import VirtualCluster, run_cluster
 from virtual.process import Host
@@ -356,7 +355,7 @@ def test_remote_node_stays_a_member_through_a_forwarder_while_the_leader_is_cut_
 
 @pytest.mark.full
 def test_leader_that_is_cut_off_steps_aside_so_that_the_remote_node_rejoins(play, monkeypatch):
-    monkeypatch.setattr(Feature, "FORWARDING", formats.NEWEST + 1)  # as beside a node of version 0.5.0
+    monkeypatch.setattr(IndirectPaths, "record_sending", lambda *_: None)  # no node forwards frames
 
     async def scene(cluster, public):
         node = cluster["n2"].run.node

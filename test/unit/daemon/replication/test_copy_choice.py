@@ -90,15 +90,14 @@ def test_the_list_and_the_dry_runs_show_which_copy_is_newer():
         assert "n1 older source" in words and "n2 newest source" in words
 
 
-@pytest.mark.parametrize("ledger_format, sent", [(formats.THIRD, ((), 0)), (formats.FOURTH, (((1, 50),), 40))])
-def test_heartbeats_carry_the_history_only_once_every_node_can_read_it(ledger_format, sent):
+def test_heartbeats_carry_the_history():
     replica = LocalReplica("n1", "run", "shop", read(config(SHOP)).cluster.groups["shop"].replica)
     copy = copies_for_core({"n1": source((1, 50), started_txg=40)})["n1"]
     replica.record_status(0.0, ReplicaStatus("shop", "tank/shop", "", 0, copy))
-    ledger = Ledger(format=ledger_format, groups={"shop": GroupEntry(replica=NO_SOURCE)})
+    ledger = Ledger(format=formats.OLDEST, groups={"shop": GroupEntry(replica=NO_SOURCE)})
     replica.follow(0.0, ledger, ("n1", "n2"), "stopped", False, 2.0)
     reported = replica.build_beat(0.0).copy
-    assert (reported.history, reported.started_txg) == sent
+    assert (reported.history, reported.started_txg) == (((1, 50),), 40)
 
 
 def test_a_source_that_has_dropped_its_record_is_not_passed_over_for_a_standby():

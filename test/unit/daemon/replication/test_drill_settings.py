@@ -4,14 +4,12 @@ import asyncio
 import sys
 from datetime import datetime
 from pathlib import Path
-from types import SimpleNamespace
 
 import pytest
 
 from sundog.config.load import load
 from sundog.config.model import DrillSettings
 from sundog.control.rights import Denied, Rights, check_permission
-from sundog.daemon.config.version_compatibility import check_readable_by_all_nodes
 from sundog.daemon.drills import child
 from sundog.daemon.drills.schedule import is_drill_due
 from sundog.errors import ConfigProblem
@@ -35,11 +33,8 @@ def load_with(folder: Path, drill, kind="zfs-replica"):
 
 
 @pytest.mark.parametrize("drill", ["{}", "{every: 7d, window: 23:00-01:00}"])
-def test_key_needs_format_4_and_a_replica(tmp_path, drill):
-    cluster = load_with(tmp_path, drill)
-    check_readable_by_all_nodes(cluster, SimpleNamespace(format=4))
-    with pytest.raises(ConfigProblem, match="groups.shop.drill"):
-        check_readable_by_all_nodes(cluster, SimpleNamespace(format=3))
+def test_key_needs_a_replica(tmp_path, drill):
+    load_with(tmp_path, drill)
     with pytest.raises(ConfigProblem, match="zfs-replica"):
         load_with(tmp_path, drill, "dataset")
 

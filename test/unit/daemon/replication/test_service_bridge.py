@@ -8,7 +8,6 @@ from unittest import mock
 
 import pytest
 
-from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import ONLINE, GroupEntry, Ledger
 from sundog.core.ledger.replicas import ReplicaRecord
 from sundog.daemon.replication.service_bridge import ReplicationBridge
@@ -41,17 +40,6 @@ def test_a_full_copy_is_in_the_journal_once(tmp_path):
         bridge.receive_report(json.dumps(duties.encode_message(duties.ServiceReport((report,)))))
     (call,) = daemon.log.call_args_list
     assert call.args[0] == "REPLICA-FULL-COPY" and f"{DATASET}/db" in call.args[2]
-
-
-def test_the_service_learns_when_no_earlier_release_can_get_its_copies(tmp_path):
-    daemon, bridge = build_bridge(tmp_path, "n1")
-    daemon.node.ledger = Ledger(format=formats.SIXTH)
-    assert bridge.duty_list().may_downgrade
-    daemon.node.ledger = Ledger(format=formats.SEVENTH)
-    changed = mock.Mock()
-    with bridge.subscribe(changed):
-        bridge.receive_report(json.dumps(duties.encode_message(duties.ServiceReport())))
-    assert changed.set.called and not bridge.duty_list().may_downgrade
 
 
 def list_stages(daemon, bridge, groups, pool_owner):

@@ -119,7 +119,7 @@ def test_brief_status_lacks_only_details_that_the_overview_does_not_show(tmp_pat
         for machine in estate.cluster.machines:
             whole = machine.run.daemon.status()
             brief = machine.run.daemon.status(brief=True)
-            assert render_overview(brief, {}, TerminalSize()) == render_overview(whole, {}, TerminalSize())
+            assert render_overview(brief, TerminalSize()) == render_overview(whole, TerminalSize())
             jobs = whole["groups"]["jobs"]
             assert jobs["monitors"]
             del jobs["applications"]

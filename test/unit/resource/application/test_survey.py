@@ -26,7 +26,7 @@ ADDRESS = "127.0.0.2"
 def in_group(create, monkeypatch):
     def create_in_group(type_name, **surroundings):
         server = create(type_name)
-        server.host.surroundings = {"has_standbys": True, "storage": ["tank/shop"], "may_record": True, **surroundings}
+        server.host.surroundings = {"has_standbys": True, "storage": ["tank/shop"], **surroundings}
         monkeypatch.setattr(storage, "read_mounts", lambda host: [ROOT, Mount("tank/shop", str(server.top), "zfs")])
         return server
 
@@ -169,12 +169,11 @@ def test_standby_is_not_ready_only_if_the_start_would_fail(in_group, outside, ty
         server.start()
 
 
-@pytest.mark.parametrize("setting, verdict", [({"follows_script": True}, "warns"), ({"may_record": False}, "ready")])
-def test_script_or_earlier_format_keeps_the_standby_ready(in_group, outside, setting, verdict):
-    server = in_group("nginx", **setting)
+def test_script_keeps_the_standby_ready(in_group, outside):
+    server = in_group("nginx", follows_script=True)
     server.configure(f"include {outside}/extra.conf;")
     server.start()
-    assert warning(server) == "" and judge_standby(server, outside) == verdict
+    assert warning(server) == "" and judge_standby(server, outside) == "warns"
 
 
 def test_path_that_a_local_file_names_keeps_the_standby_ready(in_group, outside, top):

@@ -47,7 +47,7 @@ def survey(data, zone="", is_slow=False):
     """Return the warning and the record."""
     here, _ = host(mount=(0, MOUNTS, ""), zoneadm=(0, "1:db1:running:/shop/db1::sparse:excl\n", ""))
     here.check_interval_s = 5.0
-    here.surroundings = {"has_standbys": True, "storage": ["tank/shop"], "may_record": True}
+    here.surroundings = {"has_standbys": True, "storage": ["tank/shop"]}
     server = ScriptedServer(ServerShell(here, zone), SimpleNamespace(data=data, is_slow=is_slow))
     setup = SimpleNamespace(user=SimpleNamespace(uid=0))
     return schedule.update_survey(here, server, setup, 7, 15.0).warning, schedule.latest_record(server)

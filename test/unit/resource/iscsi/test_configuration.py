@@ -11,7 +11,7 @@ from sundog.cli import secret
 from sundog.config.diff import diff, resources_to_stop
 from sundog.config.smf_values import MAX_VALUE_BYTES, split_long_list
 from sundog.core.ledger.ledger import GroupEntry, Ledger
-from sundog.daemon.config.version_compatibility import check_live_keys, check_readable_by_all_nodes
+from sundog.daemon.config.change_validation import check_live_keys
 from sundog.daemon.operations.secrets import set_secret
 from sundog.errors import ConfigProblem
 from sundog.method_args import build_params, parse_args
@@ -76,13 +76,11 @@ def test_volumes_change_without_a_restart_if_health_checks_run(keys, stops):
     assert diff(old, new).changed == ("g",) and resources_to_stop(old, new, "g") == stops
 
 
-def test_volumes_cannot_change_until_every_node_is_upgraded_and_the_luns_are_recorded():
+def test_volumes_cannot_change_until_the_luns_are_recorded():
     old = configure({"volumes": ["p/a", "p/b"]})
     new = configure({"volumes": ["p/b"]})
     entry = GroupEntry(identities={"volume p/a": "A1"})
-    ledger = replace(Ledger(), format=5, groups={"g": entry})
-    with pytest.raises(ConfigProblem, match="earlier version"):
-        check_live_keys(new, replace(ledger, format=4), old)
+    ledger = Ledger(groups={"g": entry})
     with pytest.raises(ConfigProblem, match="not recorded yet"):
         check_live_keys(new, ledger, old)
     recorded = replace(entry, identities={**entry.identities, f"iSCSI target {IQN}0": iscsi_target.RECORDED})
@@ -96,8 +94,6 @@ def test_hundreds_of_listed_volumes_pass_through_smf():
     assert max(map(len, values)) <= MAX_VALUE_BYTES and f'"{values[0]}" "{values[1]}"' in cluster_batch(cluster, set())
     assert "volumes=%{sundog/volumes,}" in method_line("iscsi-target", "start")
     assert build_params(iscsi_target.Params, parse_args([f"target={IQN}0", f"volumes={','.join(values)}"])) == params
-    with pytest.raises(ConfigProblem, match="volumes: not every node"):
-        check_readable_by_all_nodes(cluster, replace(Ledger(), format=4))
 
 
 @pytest.mark.parametrize("value", ["eleven-char", "é" * 128, "twelve-chars\nmore"])

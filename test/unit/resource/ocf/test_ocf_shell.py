@@ -5,7 +5,6 @@ import pytest
 from sundog import platforms
 from sundog.errors import ConfigProblem
 from sundog.kinds import MOVE, Condition
-from sundog.resource import ocf
 from sundog.resource.parts.ocf import agent as agent_module
 from sundog.resource.parts.ocf.start_stop import ActionFailed
 from unit.resource.ocf.ocf_resources import SCRIPT, OcfResource, ScriptedAgent
@@ -48,7 +47,6 @@ def test_only_an_agent_for_sh_gets_another_shell(tmp_path, monkeypatch, platform
     resource.check()
     resource.stop()
     assert (agent.top / "shells").read_text().split() == [shell] * 3
-    assert ocf.list_format_4_keys(resource.params) == list(keys)
 
 
 def test_option_in_the_first_line_is_kept(tmp_path):

@@ -11,7 +11,6 @@ from sundog.config.sections.single_mode import SINGLE
 from sundog.console.builder.wizards import zone_storage
 from sundog.control.operation_table import UNKNOWN_OP
 from sundog.control.replies.inventory import HostInventory, HostPool, HostZone
-from sundog.core.cause import legacy
 from sundog.platforms import SOLARIS
 from sundog.resource.parts._zone import zone_file
 from sundog.solaris import smf
@@ -135,7 +134,7 @@ def build_offers(
 
 def _list_gaps(reply: Mapping[str, Any], inventories: Inventories) -> list[dict[str, str]]:
     if not reply["ok"]:
-        is_older = legacy.refusal_code(reply.get("code", ""), reply["error"]) == UNKNOWN_OP
+        is_older = reply.get("code") == UNKNOWN_OP
         return [{"node": "", "code": "older-cluster" if is_older else "no-inventory", "error": reply["error"]}]
     return [
         *({"node": node, **reason} for node, reason in reply.get("missing", {}).items()),

@@ -132,9 +132,6 @@ class ApplicationHooks:
     def is_restarted_on_exit(self, params: Any) -> bool:
         return params.zone is None
 
-    def list_format_3_keys(self, params: Any) -> list[str]:
-        return [f"type: {self._application.TYPE}"]
-
     def get_stop_limit_s(self, params: Any) -> int:
         return int(ceil(params.stop_timeout.seconds)) + METHOD_MARGIN_S
 

@@ -94,7 +94,7 @@ def _survey(host: Host, server: Application, setup: ServerSetup, surroundings: G
         if surroundings.storage or any(map(places.is_movable, data)):
             warnings += _find_outside_data(server, data, places, bool(surroundings.storage))
         # A standby cannot look into a zone that it does not run.
-        if surroundings.may_record and not server.shell.zone:
+        if not server.shell.zone:
             text = host_paths.build_record(
                 server.subject, paths, traces, places, surroundings.follows_script, facts.listeners
             )
