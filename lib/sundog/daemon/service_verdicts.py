@@ -43,7 +43,7 @@ class _Assignment:
     def __init__(self, owner: OwnerContext, group: str, entry: GroupEntry, assessment: ServiceAssessment) -> None:
         self.epoch = entry.epoch
         self.units = stoppages.StoppageFinder(has_run=entry.state == ONLINE)
-        self.meter = ServiceMeter(owner, group)
+        self.meter = ServiceMeter(owner, group, "", owner.history_recorder.record_evidence)
         self.applications = ApplicationVerdicts(owner, group, assessment)
         self.assessment = assessment
         self.verdict: Verdict | None = None

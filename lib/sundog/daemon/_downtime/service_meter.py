@@ -31,12 +31,10 @@ def find_proof_lag_s(group: Group, application: str = "") -> float:
 class ServiceMeter:
     """Follows one epoch of one group, for as long as this coordinator runs. Times are on the loop's clock.
 
-    The meter of an application passes its records to `write`. That of the whole group writes them to the history.
+    It passes its records to `write`. Without an `application`, it measures the whole group.
     """
 
-    def __init__(
-        self, owner: OwnerContext, group: str, application: str = "", write: Callable[[Entry], None] | None = None
-    ) -> None:
+    def __init__(self, owner: OwnerContext, group: str, application: str, write: Callable[[Entry], None]) -> None:
         self._owner = owner
         self._group = group
         self._application = application
@@ -144,7 +142,4 @@ class ServiceMeter:
         definition = self._owner.group_runner.snapshots.latest[self._group].group
         if definition.applications:
             entry["has_applications"] = 1
-        if self._write_entry is not None:
-            self._write_entry({**entry, "meter": list(figures)})
-        else:
-            self._owner.history_recorder.record_evidence({**entry, "meter": list(figures)})
+        self._write_entry({**entry, "meter": list(figures)})

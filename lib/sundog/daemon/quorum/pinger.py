@@ -47,9 +47,9 @@ class Pinger:
         log: LogFunction,
         silent: Callable[[], bool],
         here: Callable[[], Iterable[str]],
-        locate: Callable[[], PingArbiter | None] | None = None,
+        locate: Callable[[], PingArbiter | None],
     ) -> None:
-        self._locate = locate or (lambda: self.cluster.arbiter)
+        self._locate = locate
         self.loop = loop
         self.submit = submit
         self.log = log

@@ -189,7 +189,8 @@ def test_round_that_reaches_enough_targets_is_reported_with_its_start_time(targe
             if not first.done():
                 first.set_result(event)
 
-        pinger = pings.Pinger(loop, two(*targets), happen, lambda *_: None, lambda: False, tuple)
+        cluster = two(*targets)
+        pinger = pings.Pinger(loop, cluster, happen, lambda *_: None, lambda: False, tuple, lambda: cluster.arbiter)
         began_at = loop.time()
         pinger.start()
         try:
