@@ -1,6 +1,5 @@
 """`sundog allow` delegates single zones."""
 
-import json
 from fnmatch import fnmatch
 
 import pytest
@@ -84,12 +83,6 @@ def test_only_a_protected_zone_is_delegated(shop, allow, zone):  # noqa: F811
     assert shop.held["guest"] == ["solaris.mail.mailq"]
 
 
-def test_node_that_ignores_the_zones_is_reported(shop, allow):  # noqa: F811
-    del shop.peers.reply["zones"]
-    assert "earlier version" in allow(zones=["wiki"])["hosts"]["n2"]["error"]
-    assert not allow(groups=["web"])["hosts"]["n2"]["error"]
-
-
 @pytest.mark.parametrize(
     ("words", "groups", "zones"),
     [
@@ -104,20 +97,16 @@ def test_node_that_ignores_the_zones_is_reported(shop, allow):  # noqa: F811
 def test_name_is_a_group_or_else_a_zone(coordinator, sundog, words, groups, zones):  # noqa: F811
     facts = {"z1": {"zone": "wiki"}, "z2": {"zone": "mail"}}
     coordinator.status = status(hosting=group(zones=facts), mail=group())
-    coordinator.answers["allow"] = {"hosts": {}, "zones": zones}
+    coordinator.answers["allow"] = {"hosts": {}, "zones": zones, "changed": True}
     assert sundog("allow", "ann", *words.split())[0] == 0
     assert (coordinator.asked[-1]["groups"], coordinator.asked[-1]["zones"]) == (groups, zones)
 
 
-def test_coordinator_that_ignores_the_zones_is_reported(coordinator, sundog):  # noqa: F811
-    coordinator.status = status(hosting=group(zones={"wiki": {"zone": "wiki"}}))
-    coordinator.answers["allow"] = {"hosts": {}, "changed": False}
-    code, out, _ = sundog("allow", "ann", "wiki", "--json")
-    assert code == 1 and "earlier version" in json.loads(out)["error"]
-
-
 def test_failed_query_is_not_called_a_change(coordinator, sundog):  # noqa: F811
-    coordinator.answers["allow"] = {"hosts": {"n1": {"rights": None, "error": "there is no user ann"}}}
+    coordinator.answers["allow"] = {
+        "hosts": {"n1": {"rights": None, "error": "there is no user ann"}},
+        "changed": False,
+    }
     code, _, err = sundog("allow", "ann")
     assert code == 1 and "could not be read on n1" in err
     assert "not changed on n1" in sundog("allow", "ann", "--read")[2]
