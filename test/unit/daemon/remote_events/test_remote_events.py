@@ -235,7 +235,8 @@ def test_queued_event_reports_why_earlier_event_waits(monkeypatch, capsys):
         for event, text in (("first", "no key"), ("second", ""))
     ]
     monkeypatch.setattr(
-        "sundog.cli.parts.command_context.Session.control", Mock(ask=lambda **_: {"id": "2", "events": rows})
+        "sundog.cli.parts.command_context.Session.control",
+        Mock(ask=lambda **_: {"id": "2", "events": rows, "changed": True}),
     )
     assert run(["event", "send", "shop", "second", "--timeout", "0"]) == 4
     assert "the earlier event first is held up: no key" in capsys.readouterr().err
