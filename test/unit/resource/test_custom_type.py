@@ -25,7 +25,7 @@ class Params(NamedTuple):
     port: Annotated[int, "its port"]
 def stop(*_):
     return {}["pid"]
-preflight = came_up = end = holders = stop
+preflight = recover_after_boot = stop_directly = list_holders = stop
 """
 SITE = """
 cluster: shop
