@@ -17,8 +17,8 @@ from lab.claims.subjects.catalogue import SUBJECTS
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(3600)]
 #: The most subjects in one cluster. More would only wait for the processors.
 BATCH_SIZE = 10
-#: The slow tier has time for two batches. Most of the subjects that it leaves out need further packages.
-FULL_TIER_ONLY = ("apache", "hostname", "mysql", "nas", "nginx", "service-script")
+#: The slow tier has time for one small batch on a slow machine. The full tier has all subjects.
+IN_SLOW_TIER = ("exec-server", "floating-ip", "zpool")
 
 
 def list_parameters() -> list:
@@ -27,7 +27,7 @@ def list_parameters() -> list:
             subject,
             case,
             id=f"{subject.name}-{case.name}",
-            marks=[] if subject.name in FULL_TIER_ONLY else [pytest.mark.smoke, pytest.mark.slow],
+            marks=[pytest.mark.smoke, pytest.mark.slow] if subject.name in IN_SLOW_TIER else [],
         )
         for subject in SUBJECTS
         for case in CASES
