@@ -105,8 +105,9 @@ def test_owner_of_a_replica_keeps_its_lease_while_max_loss_allows(play):
 
 def test_group_leaves_a_second_unplugged_owner_although_the_first_was_reset_for_the_same_fault(play):
     broken = Trouble("break_application", 0.0, 90.0, ("n1",), group="n1")
-    troubles = (unplug(90.0, "n1"), broken, unplug(25.0, "n2", at_s=30.0))
-    outcome = play(*troubles, stop_habit=STOP_FAILS_IF_DOWN)
-    second = [outage for outage in outcome.outages if outage.group == "n1" and outage.node == "n2"]
-    assert [reset.node for reset in outcome.resets] == ["n1"], outcome.describe()
-    assert second and all(outage.until_s - outage.at_s < 15.0 for outage in second), outcome.describe()
+    second = []
+    for node in ("n2", "n3"):  # the group goes to the first that is known to reach the network
+        outcome = play(unplug(90.0, "n1"), broken, unplug(25.0, node, at_s=30.0), stop_habit=STOP_FAILS_IF_DOWN)
+        assert [reset.node for reset in outcome.resets] == ["n1"], outcome.describe()
+        second += [outage for outage in outcome.outages if outage.group == "n1" and outage.node == node]
+    assert second and all(outage.until_s - outage.at_s < 15.0 for outage in second), second
