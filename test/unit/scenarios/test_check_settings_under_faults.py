@@ -109,7 +109,7 @@ def test_wait_for_retries_is_not_blamed_on_earlier_planned_work(tmp_path):
             owner.check_results[check] = ERROR
         await asyncio.sleep(20)
         assert "being checked again" in (await owner.sundog("explain", "front")).out
-        assert not owner.run.daemon.history_recorder.outages.find_latest("front").is_planned
+        assert not owner.run.daemon.history_recorder.outages._fold("front")[1][-1].is_planned
 
     run_cluster(tmp_path, with_keys("retry_every: 5m") + DEPENDENT, scene)
 

@@ -91,7 +91,9 @@ async def old_secret(cluster, standby, group):
         if file.read_text() != values[1]:
             raise SundogError("wrong password")
 
-    failing = patch.object(standby.run.daemon.secrets.store, "_write", side_effect=SundogError("read-only file system"))
+    failing = patch.object(
+        standby.run.daemon.secret_replicator.store, "_write", side_effect=SundogError("read-only file system")
+    )
     with (
         failing,
         patch.object(standby.resource("db", "app"), "during_start", log_in),
