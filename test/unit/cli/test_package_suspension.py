@@ -15,7 +15,7 @@ REASON = "upgrade-of-n2"
 def server(coordinator, monkeypatch):  # noqa: F811
     groups = {"web": group(), "db": group(owner="n2"), "mail": group(owner="n2")}
     coordinator.status.update(groups={**groups, "off": group(owner="n2", state="offline")})
-    monkeypatch.setattr(package_suspension, "Control", lambda: Control(coordinator.path))
+    monkeypatch.setattr(package_suspension, "Control", lambda **options: Control(coordinator.path, **options))
     monkeypatch.setattr(smf, "current_milestone", lambda run: "all")
     return coordinator
 

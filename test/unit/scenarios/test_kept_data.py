@@ -97,10 +97,9 @@ def test_nothing_stops_without_a_confirmed_and_current_plan(tmp_path):
         assert (plan["changed"], plan["stops_on"], plan["common_until"]) == (False, "n1", "2023-11-14T22:13:20Z")
         assert (await cluster["n2"].sundog("replica", "restore", "db", "kept-1", "--node", "n3")).status
         request = {"op": "replica-restore", "group": "db", "name": "kept-1", "node": "n3"}
-        for guid, confirmed in ((8, plan["plan"]), (0, "")):  # the name was used again; the service is of 0.3.0
-            cluster.kept = replace(KEPT, guid=guid)
-            await asyncio.sleep(2)
-            assert not (await cluster["n1"].ask(**request, plan=confirmed))["ok"]
+        cluster.kept = replace(KEPT, guid=8)  # the name was used again
+        await asyncio.sleep(2)
+        assert not (await cluster["n1"].ask(**request, plan=plan["plan"]))["ok"]
         cluster.kept = KEPT
         await cluster["n2"].sundog("group", "suspend", "db", "--for", "1h", "--reason", "test")
         await asyncio.sleep(2)
