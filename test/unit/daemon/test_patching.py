@@ -17,7 +17,7 @@ from virtual.resources import ZoneWithoutFile
 from virtual.shapes import DISK, build_nodes
 from virtual.two_sites import run_on_sites
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.full
 
 
 def build_source(size, quorum="", **groups):

@@ -13,7 +13,7 @@ from virtual.replay import list_regressions, load_run, run_as_scripted
 from virtual.shapes import SHAPES
 from virtual.storm import Storm
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.full
 TOP = Path(__file__).parents[3]
 
 

@@ -13,7 +13,7 @@ from sundog.incident._metered_outages import MeteredOutages
 from virtual.judge.applications import FAILS, NEVER_ANSWERS
 from virtual.judge.sequence import JudgedSequence
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.full
 #: This seed has two nodes and a witness. n1 runs web.
 TWO_NODES = 2
 #: n1 leads, and n3 runs db.

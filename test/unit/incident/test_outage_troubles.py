@@ -44,7 +44,7 @@ async def expect_nothing_open(cluster):
         assert not await is_critical(machine)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize("old, new", [("page:", "index:"), (" app", " server"), ("  web:", "  shop:")])
 def test_renaming_what_has_failed_leaves_nothing_open(tmp_path, old, new):
     async def scene(cluster):
@@ -56,7 +56,7 @@ def test_renaming_what_has_failed_leaves_nothing_open(tmp_path, old, new):
     run(tmp_path, scene, PATIENT)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize("subject", ["group {} web", "resource {} web.app"])
 def test_recovery_during_a_suspension_ends_the_outage(tmp_path, subject):
     async def scene(cluster):
@@ -69,7 +69,7 @@ def test_recovery_during_a_suspension_ends_the_outage(tmp_path, subject):
     run(tmp_path, scene, PATIENT)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_failure_during_a_suspension_counts_from_its_expiry(tmp_path):
     async def scene(cluster):
         await command(cluster, "group suspend web --for 1m --reason repair")
@@ -81,7 +81,7 @@ def test_failure_during_a_suspension_counts_from_its_expiry(tmp_path):
     run(tmp_path, scene, PATIENT)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_taking_a_failed_group_offline_ends_its_outage(tmp_path):
     async def scene(cluster):
         began = await break_page(cluster)
@@ -97,7 +97,7 @@ def test_taking_a_failed_group_offline_ends_its_outage(tmp_path):
     run(tmp_path, scene, PATIENT)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_flapping_is_one_incident_whose_downtime_never_falls(tmp_path):
     async def scene(cluster):
         totals = []
@@ -115,7 +115,7 @@ def test_flapping_is_one_incident_whose_downtime_never_falls(tmp_path):
     run(tmp_path, scene)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize("step_s", [-3600, 3600])
 def test_clock_step_during_an_outage_changes_no_downtime(tmp_path, step_s):
     async def scene(cluster):
@@ -129,7 +129,7 @@ def test_clock_step_during_an_outage_changes_no_downtime(tmp_path, step_s):
     run(tmp_path, scene, PATIENT)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_huge_binary_check_output_loses_no_record(tmp_path):
     async def scene(cluster):
         began = await break_page(cluster, ProbeResult(BAD, "\x00\x1b[2J\udcff\n障害" * 20_000))
@@ -148,7 +148,7 @@ def test_huge_binary_log_keeps_its_last_words(end):
     assert len(json.dumps(lines, ensure_ascii=False).encode()) < MAX_LINES * MAX_LINE_LENGTH
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_retention_leaves_nothing_open_and_invents_no_downtime(tmp_path):
     async def scene(cluster):
         await break_page(cluster)

@@ -10,7 +10,7 @@ from sundog.monitord.health_state import BAD, ProbeResult
 from virtual.cluster import run_cluster
 from virtual.shapes import SHAPES, build_nodes
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.full
 
 SOURCE = SHAPES["three nodes"].replace("resource: app}", "resource: app, every: 2s, start_wait: 3s}")
 BROKEN = ProbeResult(BAD, "no answer")

@@ -10,7 +10,7 @@ from unit.console.builder.test_several_zones import plan, site
 from virtual.cluster import run_cluster
 from virtual.shapes import SHAPES
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.full
 
 
 def write_cluster(zones, group_recovery):

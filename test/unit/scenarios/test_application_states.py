@@ -22,7 +22,7 @@ from virtual.containment.downtime import find_violations
 from virtual.containment.estate import play
 from virtual.containment.sequence import CRASHES, NO_ANSWER, NO_START
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.full
 
 
 def build_pool(zones=("www", "db", "media"), more=""):

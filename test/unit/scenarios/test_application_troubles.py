@@ -10,7 +10,7 @@ from virtual.containment.estate import FLAPS, HANGS, play
 from virtual.containment.sequence import NO_ANSWER, NO_START
 from virtual.two_sites import SOURCE, run_on_sites
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.full
 full = pytest.mark.full
 
 ZONES = """

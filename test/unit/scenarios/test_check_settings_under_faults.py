@@ -9,7 +9,7 @@ from virtual import threads
 from virtual.cluster import run_cluster
 from virtual.shapes import SHAPES
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.full
 
 THREE = SHAPES["three nodes"]
 GROUP_RESTART = "start_wait: 1s, recovery: {restart_scope: group}"

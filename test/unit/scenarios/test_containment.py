@@ -15,7 +15,7 @@ from virtual.containment.sequence import (
     ContainmentSequence,
 )
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.full
 full = pytest.mark.full
 
 APPLICATIONS = [

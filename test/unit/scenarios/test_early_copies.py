@@ -7,7 +7,7 @@ import pytest
 from virtual import threads, two_sites
 from virtual.site import VirtualSite, scenario
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.full
 
 NODES = ("n1", "n2", "n3")
 POOL = "      pool: {type: zpool, pool: tank}\n"

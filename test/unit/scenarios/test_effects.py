@@ -5,7 +5,7 @@ import pytest
 from virtual.effects.sequence import EffectSequence
 from virtual.replay import list_regressions, load_run, run_as_scripted
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.full
 
 
 @pytest.mark.parametrize("seed", range(5, 8))

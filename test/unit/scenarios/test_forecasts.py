@@ -17,7 +17,7 @@ from virtual.forecast.shapes import SHAPES
 from virtual.replay import list_regressions, load_run, run_as_scripted
 from virtual.two_sites import SOURCE, WITH_SHARED_POOL, run_on_sites
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.full
 
 MISSING = [(faults.missing_program, "n2", "db")]
 CHECKS = "daemon.config_changes.target_checks."

@@ -14,7 +14,7 @@ from sundog.errors import SundogError
 from virtual.defects.estate import EVERYWHERE, REPAIR, SHAPES, ZONES, play
 from virtual.defects.sequence import DefectSequence
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.full
 SHOP = ("hosting", "shop")
 
 

@@ -19,7 +19,7 @@ from unit.scenarios.test_application_states import crash_briefly
 from virtual.containment.estate import play
 from virtual.containment.sequence import NO_ANSWER, NO_START
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.full
 
 #: The name of all that is not hers has this word, and so has each text that an operator writes about it.
 HIDDEN = "rival"

@@ -6,7 +6,7 @@ import pytest
 
 from virtual.availability.partitions import DISK_NAME, LASTING_S, run_room
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.full
 
 
 async def list_root_causes(machine):

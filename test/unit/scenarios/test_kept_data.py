@@ -13,7 +13,7 @@ from unit.daemon.replication.test_drills import program as program
 from virtual.cluster import run_cluster
 from virtual.two_sites import SOURCE, WITH_SHARED_POOL, SiteCluster
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.full
 
 KEPT = KeptDataset("tank/db.sundog/kept-1", 4096, 1_700_000_600, 1_700_000_000, guid=7)
 

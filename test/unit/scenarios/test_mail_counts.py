@@ -20,7 +20,7 @@ from virtual.cluster import run_cluster
 from virtual.resources import ZoneWithoutFile
 from virtual.shapes import DISK, build_nodes
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.full
 
 ZONES = ("db", "media", "www", "mail")
 GROUP = """

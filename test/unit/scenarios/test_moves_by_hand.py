@@ -8,7 +8,7 @@ from sundog.monitord.health_state import BAD, ProbeResult
 from virtual import threads
 from virtual.site import VirtualSite, scenario
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.full
 
 NODES = ("n1", "n2", "n3")
 SHOP = """\

@@ -12,7 +12,7 @@ from virtual import shapes, threads
 from virtual.cluster import run_cluster
 from virtual.devices import PowerSwitch
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.full
 
 THREE_NODES = shapes.SHAPES["three nodes and fencing"]
 #: Every node has had a turn to retry by then.

@@ -15,7 +15,7 @@ from virtual import threads
 from virtual.host_operations import InMemoryHost
 from virtual.site import VirtualSite, scenario
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.full
 
 NODES = ("n1", "n2", "n3")
 FILES = """  files:

@@ -15,7 +15,7 @@ from virtual.alerts import ALERTS
 from virtual.cluster import run_cluster
 from virtual.two_sites import SOURCE, SiteCluster
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.full
 
 ABANDON = "'sundog site abandon west'"
 WITH_THIRD_PLACE = (

@@ -19,7 +19,7 @@ from virtual.resources import FAILS, HANGS, SETUP, StepFault, ZoneWithoutFile
 from virtual.shapes import DISK, build_nodes
 from virtual.two_sites import WITH_SHARED_POOL, run_on_sites
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.full
 
 SERVICE = "svc:/site/setup:default"
 APPLICATIONS = {

@@ -10,7 +10,7 @@ from sundog.config.model import NEW_CLUSTER_TIMEOUT_S
 from virtual.cluster import run_cluster
 from virtual.shapes import DISK, WITNESS, build_nodes
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.full
 
 SHAPES = {"witness": (2, WITNESS), "disk": (2, DISK), "pair": (2, ""), "three": (3, "")}
 DEVICES = ("w1", "disk1")

@@ -115,7 +115,7 @@ def test_no_healthy_host_is_reset(tmp_path, case):
     check_no_healthy_host_is_reset(tmp_path, case)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_disk_without_a_vote_carries_the_frames_and_may_fail_with_a_node(tmp_path):
     async def scene(cluster):
         await cluster.until(lambda: all(map(cluster.is_online, cluster.config.groups)), 60)
@@ -134,7 +134,7 @@ def test_disk_without_a_vote_carries_the_frames_and_may_fail_with_a_node(tmp_pat
     run_cluster(tmp_path, build_source(3).replace("links:\n", link), scene)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_every_node_names_the_member_that_has_only_the_disk_and_refuses_a_change(tmp_path):
     async def scene(room):
         other, isolated = room.members
@@ -174,7 +174,7 @@ def leader_without_any_network(room):
         yield
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize("role", ("leader", "member"))
 def test_isolated_node_says_why_it_is_reset_and_does_not_advise_forcing_quorum(tmp_path, role):
     async def scene(room):
@@ -194,7 +194,7 @@ def test_isolated_node_says_why_it_is_reset_and_does_not_advise_forcing_quorum(t
     run_room(tmp_path, 3, scene, has_disk=True)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_unplugged_leader_makes_way_and_does_not_delay_a_failover(tmp_path):
     async def scene(room):
         cluster = room.cluster
@@ -209,7 +209,7 @@ def test_unplugged_leader_makes_way_and_does_not_delay_a_failover(tmp_path):
     run_room(tmp_path, 4, scene, has_disk=True, has_fencing=True)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_unplugged_leader_makes_way_for_one_that_can_fence_a_dead_node(tmp_path):
     async def scene(room):
         dead = room.members[0]
@@ -226,7 +226,7 @@ class MonitoredReplicas(SiteCluster):
     has_monitord = True
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_replicated_group_leaves_an_unplugged_owner_if_a_minute_may_be_lost(tmp_path):
     groups = """groups:
   db:
@@ -250,7 +250,7 @@ def test_replicated_group_leaves_an_unplugged_owner_if_a_minute_may_be_lost(tmp_
     run_cluster(tmp_path, build_nodes(3, DISK, timeout_s=10) + groups, scene, boots=False, kind=MonitoredReplicas)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_commands_do_without_the_member_that_has_only_the_disk(tmp_path):
     async def scene(room):
         cluster = room.cluster
@@ -282,7 +282,7 @@ def test_commands_do_without_the_member_that_has_only_the_disk(tmp_path):
     run_room(tmp_path, 3, scene, has_disk=True)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_forecast_promises_no_service_while_the_switches_are_off(tmp_path):
     async def scene(room):
         assert "every group can run" in (await room.cluster["n1"].sundog("simulate")).out
@@ -295,7 +295,7 @@ def test_forecast_promises_no_service_while_the_switches_are_off(tmp_path):
     run_room(tmp_path, 3, scene, has_disk=True)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_leader_that_clients_still_reach_makes_way_for_the_nodes_that_have_links(tmp_path):
     async def scene(room):
         room.cluster.partition([room.leader], room.members)
@@ -310,7 +310,7 @@ def test_leader_that_clients_still_reach_makes_way_for_the_nodes_that_have_links
     run_room(tmp_path, 3, scene, has_disk=True)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_two_nodes_survive_the_disk_once_the_unplugged_leader_has_made_way(tmp_path):
     async def scene(room):
         with leader_without_any_network(room):

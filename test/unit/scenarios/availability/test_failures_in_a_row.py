@@ -82,7 +82,7 @@ def test_no_surviving_host_is_reset(tmp_path, case):
     check_no_healthy_host_is_reset(tmp_path, case)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_the_node_that_died_first_helps_to_start_the_cluster_after_an_outage(tmp_path):
     async def scene(room):
         for name in ("n4", "n3"):
@@ -98,7 +98,7 @@ def test_the_node_that_died_first_helps_to_start_the_cluster_after_an_outage(tmp
     run_room(tmp_path, 4, scene)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_the_commands_show_a_vote_that_is_set_aside(tmp_path):
     async def scene(room):
         node = room.cluster["n1"]

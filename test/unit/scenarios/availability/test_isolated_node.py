@@ -69,7 +69,7 @@ def assert_untouched(cluster, owner):
     assert_no_reset(cluster)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize("owner, size", ((LEADER, 3), ("n2", 3), (LEADER, 5)))
 @pytest.mark.parametrize("resources", ((APP,), (APP, REPLICA, ADDRESS)), ids=("unwatched", "replicated"))
 def test_group_leaves_an_unplugged_owner_although_its_stop_would_hang(tmp_path, owner, size, resources):
@@ -87,7 +87,7 @@ def test_group_leaves_an_unplugged_owner_although_its_stop_would_hang(tmp_path, 
     run_group(tmp_path, owner, resources, scene, size)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize("owner", OWNERS)
 def test_group_stays_while_the_router_answers_its_owner(tmp_path, owner):
     async def scene(cluster, cabling):
@@ -98,7 +98,7 @@ def test_group_stays_while_the_router_answers_its_owner(tmp_path, owner):
     run_group(tmp_path, owner, (APP, REPLICA, ADDRESS), scene)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize("owner", OWNERS)
 @pytest.mark.parametrize("resources", ((APP,), (APP, REPLICA)), ids=("unwatched", "replicated"))
 def test_group_stays_if_the_port_of_its_owner_returns_last(tmp_path, owner, resources):
@@ -114,7 +114,7 @@ def test_group_stays_if_the_port_of_its_owner_returns_last(tmp_path, owner, reso
     run_group(tmp_path, owner, resources, scene)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize(
     ("owner", "timeout_s", "max_loss", "delay_s"),
     [(LEADER, 10, "14.4s", 0.7), (LEADER, 2, "5s", 1.1), ("n2", 2, "4s", 0.0)],
@@ -134,7 +134,7 @@ def test_replicated_group_leaves_an_unplugged_owner_with_a_small_bound(tmp_path,
     run_group(tmp_path, owner, (APP, replica, ADDRESS), scene, timeout_s=timeout_s)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_group_stays_with_a_short_timeout_while_the_router_answers_its_owner(tmp_path):
     async def scene(cluster, cabling):
         cluster.isolate("n2")

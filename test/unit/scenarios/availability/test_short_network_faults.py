@@ -21,7 +21,7 @@ from virtual.comparison.scenario import (
     Trouble,
 )
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.full
 THREE = ("n1", "n2", "n3")
 FOUR = (*THREE, "n4")
 LEADER = "n1"
