@@ -66,11 +66,7 @@ def main(action: str) -> int:
             resume_groups(control)
             return 0
         # A shutdown disables the service in the same way as pkg, and must move the groups.
-        return (
-            0
-            if not platforms.current().host_control.is_shutting_down(run) and suspend_groups(control)
-            else 1
-        )
+        return 0 if not platforms.current().host_control.is_shutting_down(run) and suspend_groups(control) else 1
     except SundogError as error:
         log(f"sundog-upgrade: no group is suspended: {error.what}")
         return 1
