@@ -10,6 +10,8 @@ from pathlib import Path
 from babel.messages import Catalog, Message
 from babel.messages.pofile import read_po, write_po
 
+#: Has a directory of PO files for each language.
+SOURCES = Path(__file__).with_name("po")
 #: Nothing stores the texts of these areas, so their earlier wordings are not kept.
 NEVER_STORED = ("fields", "help", "page")
 _PLACEHOLDER = r"\{[A-Za-z_]\w*(?:[!:][^{} ]+)?\}"

@@ -1,10 +1,11 @@
 """Renders a message (sundog.messages) in a language: its ID selects the template, and then the values are inserted.
 
-The catalogues and their readers are loaded only for a language other than English.
+The catalogues and gettext are loaded only for a language other than English.
 """
 
 from __future__ import annotations
 
+import os
 import re
 from collections.abc import Iterator
 from functools import cache
@@ -17,16 +18,28 @@ from sundog.text import ELLIPSIS
 if TYPE_CHECKING:
     from gettext import NullTranslations
 
+#: Has a directory for each language, with the files that pkg/translations compiles.
+CATALOGUES = os.path.dirname(__file__)
+MESSAGES_DOMAIN = "messages"
+#: The command's help. It is read only for --help, and may translate a text in its own way.
+HELP_DOMAIN = "help"
+PAGE_FILE = "page.json"
+#: Separates the context from the ID in a key, as in gettext.
+CONTEXT_END = "\x04"
 #: What the punctuation between two texts becomes after a Japanese character.
 _JAPANESE_MARKS = {";": "。", ".": "。", ",": "、"}
 
 
 @cache
-def load_translations(language: str, for_help: bool = False) -> NullTranslations:
-    from sundog.language.po_files import PoTranslations, find_po_files
+def load_translations(language: str, domain: str = MESSAGES_DOMAIN) -> NullTranslations:
+    """Return the compiled catalogue of a language. If the host lacks that, the messages stay in English."""
+    import gettext
+
     from sundog.language.pseudo import PseudoTranslations
 
-    return PseudoTranslations() if language == PSEUDO else PoTranslations(find_po_files(language, for_help))
+    if language == PSEUDO:
+        return PseudoTranslations()
+    return gettext.translation(domain, CATALOGUES, [language], fallback=True)
 
 
 def translate(text: str, language: str = "") -> str:
@@ -37,18 +50,21 @@ def translate(text: str, language: str = "") -> str:
     return text if language == ENGLISH else render(text, load_translations(language))
 
 
-def page_catalogue(language: str) -> dict[str, str | list[str]]:
+def page_catalogue(language: str) -> dict[str, str]:
     """Return the templates for the console's page. Nothing is cached, so that the server can drop the result.
 
-    A key is an ID, or a context, U+0004 and an ID. A value is a list only if the language has several plural forms.
+    A key is an ID, or a context, U+0004 and an ID.
     """
-    from sundog.language.po_files import CONTEXT_END, PoTranslations, find_page_files, read_entries
+    import json
 
     if language == PSEUDO:
-        keys = [key for code in LANGUAGES for key, _ in read_entries(find_page_files(code)) if key]
+        keys = [key for code in LANGUAGES for key in page_catalogue(code)]
         return {key: load_translations(PSEUDO).pgettext(*key.rpartition(CONTEXT_END)[::2]) for key in keys}
-    translations = PoTranslations(find_page_files(language))
-    return {key: forms if len(forms) > 1 else forms[0] for key, forms in translations.forms.items()}
+    try:
+        with open(os.path.join(CATALOGUES, language, PAGE_FILE), "rb") as file:
+            return json.load(file)
+    except FileNotFoundError:  # English, or a language whose facet is off
+        return {}
 
 
 def render(message: Message, translations: NullTranslations) -> str:

@@ -7,7 +7,8 @@ from functools import cache
 from string import Formatter
 
 import pytest
-from catalogues import forms, index, is_translated, keeps_placeholders, placeholders, read_catalogue
+from catalogues import SOURCES, forms, index, is_translated, keeps_placeholders, placeholders, read_catalogue
+from compiled_catalogues import compile_language
 from message_sources import PYTHON_KEYWORDS, ROOT, extract_area, list_areas
 
 from sundog.codes import CODES
@@ -15,7 +16,6 @@ from sundog.codes.remedies import find_remedy
 from sundog.core.cause import sentences
 from sundog.core.cause.codes import Cause
 from sundog.language import ENGLISH, LANGUAGES
-from sundog.language.po_files import CONTEXT_END, PoTranslations
 from sundog.language.translation import translate
 
 #: The files with the texts of other programs. A translation there may leave out a value that is English.
@@ -27,7 +27,7 @@ each_language = pytest.mark.parametrize("language", sorted(LANGUAGES.keys() - {E
 
 @cache
 def read_areas(language):
-    return {path.stem: index(read_catalogue(path)) for path in ROOT.glob(f"language/{language}/*.po")}
+    return {path.stem: index(read_catalogue(path)) for path in SOURCES.glob(f"{language}/*.po")}
 
 
 def japanese_texts():
@@ -54,12 +54,10 @@ def test_files_that_are_not_extracted_invent_no_placeholder(language):
 
 
 @each_language
-def test_product_reads_the_files_as_babel_does(language):
-    for area, entries in read_areas(language).items():
-        loaded = PoTranslations([ROOT / f"language/{language}/{area}.po"]).forms
-        for entry in filter(is_translated, entries.values()):
-            prefix = entry.context + CONTEXT_END if entry.context else ""
-            assert loaded[prefix + forms(entry.id)[0]] == list(forms(entry.string))
+@pytest.mark.slow
+def test_compiled_files_are_current(language):
+    for name, content in compile_language(SOURCES / language).items():
+        assert (ROOT / "language" / language / name).read_bytes() == content, "run pkg/translations"
 
 
 @each_language

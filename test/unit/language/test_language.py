@@ -140,4 +140,4 @@ def test_english_loads_no_catalogue():
     script = "import sys; from sundog.cli.main import run; run(['log', '-n', 'X']); print(*sys.modules)"
     environment = {"LC_ALL": "C", "PYTHONPATH": ":".join(sys.path)}
     modules = subprocess.check_output([sys.executable, "-c", script], env=environment, text=True)
-    assert "sundog.cli.log" in modules and not re.search("po_files|pseudo|localised_help|babel", modules)
+    assert "sundog.cli.log" in modules and not re.search("pseudo|localised_help|babel", modules)

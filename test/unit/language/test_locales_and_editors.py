@@ -3,15 +3,17 @@
 import json
 import re
 from codecs import BOM_UTF8
+from gettext import GNUTranslations
+from io import BytesIO
 
 import click
 import pytest
 from catalogues import read_catalogue, write_catalogue
 from click.testing import CliRunner
+from compiled_catalogues import compile_language
 
 from sundog.cli.parts import dialogue
 from sundog.language import choose_language
-from sundog.language.po_files import PoTranslations
 from sundog.language.translation import translate
 from sundog.message_codec import attach, restore
 from sundog.messages import msg
@@ -57,18 +59,14 @@ SAVED = {
 
 @pytest.mark.parametrize("style", SAVED)
 def test_file_is_read_and_updated_however_an_editor_saved_it(tmp_path, style):
-    path = tmp_path / "cli.po"
+    path = tmp_path / "ja/cli.po"
+    path.parent.mkdir()
     path.write_bytes(SAVED[style])
-    assert PoTranslations([path]).forms == {"a table": ["表"], "old": ["旧"]}
+    compiled = GNUTranslations(BytesIO(compile_language(path.parent)["LC_MESSAGES/messages.mo"]))
+    texts = ["a table", "old", "a {guess}", "old guess"]
+    assert list(map(compiled.gettext, texts)) == ["表", "旧", "a {guess}", "old guess"]
     write_catalogue(path, read_catalogue(path))
     assert 'msgstr "表"' in path.read_text(encoding="utf-8")
-
-
-@pytest.mark.parametrize("broken", ['msgstr "開', 'msgstr "\\q"', "<<<<<<< HEAD"])
-def test_broken_entry_leaves_the_others_translated(tmp_path, broken):
-    path = tmp_path / "cli.po"
-    path.write_text(PO.replace("# a tr", f'msgid "open"\n{broken}\n\n# a tr'), encoding="utf-8")
-    assert PoTranslations([path]).forms.keys() == {"a table", "old"}
 
 
 @pytest.mark.parametrize(

@@ -2,14 +2,15 @@
 
 import io
 import json
+from gettext import GNUTranslations
 
 import message_sources
 import pytest
 from babel.messages.pofile import write_po
 from catalogues import index, read_catalogue, update, write_catalogue
+from compiled_catalogues import compile_language
 
-from sundog.language.po_files import PoTranslations
-from sundog.language.translation import render
+from sundog.language.translation import page_catalogue, render, translate
 from sundog.message_codec import attach, restore
 from sundog.messages import join, msg, msg_in, msg_plural
 
@@ -48,7 +49,8 @@ class Tree:
         write_catalogue(self.path, catalogue)
 
     def translate(self, message):
-        return render(message, PoTranslations([self.path]))
+        compiled = compile_language(self.path.parent)["LC_MESSAGES/messages.mo"]
+        return render(message, GNUTranslations(io.BytesIO(compiled)))
 
 
 @pytest.fixture
@@ -90,10 +92,8 @@ def test_bad_translation_is_reported_and_leaves_only_its_own_message_english(tre
     assert tree.translate(msg_in("pool", "root") + ": " + FULL) == "ルート: pool tank is full"
 
 
-@pytest.mark.parametrize("content", [b"", b"\xff", b'msgid "pool {pool} is full"\nmsgstr "\\q"\n', b'msgid "pool'])
-def test_damaged_file_means_english(tree, content):
-    tree.path.write_bytes(content)
-    assert tree.translate(FULL) == FULL
+def test_language_whose_files_are_not_installed_is_english():
+    assert (translate(FULL, "eo"), page_catalogue("eo")) == (FULL, {})
 
 
 def test_file_from_an_editor_that_wraps_lines_is_read(tree):

@@ -1,4 +1,4 @@
-"""Gives click's own texts their IDs, so that they are translated like Sundog's, with language/*/click.po.
+"""Gives click's own texts their IDs, so that they are translated like Sundog's, with pkg/po/*/click.po.
 
 click passes its texts through gettext, which would look for compiled files and would also translate the errors that
 --json prints. So its modules get functions in place of gettext's that return a message.

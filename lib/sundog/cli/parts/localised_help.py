@@ -11,7 +11,7 @@ import click
 
 from sundog.cli.parts.click_messages import describe_click_error, mark_click_texts
 from sundog.language import ENGLISH, current_language
-from sundog.language.translation import load_translations, translate
+from sundog.language.translation import HELP_DOMAIN, load_translations, translate
 from sundog.messages import msg
 from sundog.terminal.wide_text import display_width, wrap_wide_text
 
@@ -48,7 +48,7 @@ class TranslatingFormatter(click.HelpFormatter):
         super().__init__(width=width, max_width=max_width)
         self._columns: int = self.width
         self.width = _UNLIMITED_WIDTH
-        self._translations = load_translations(language, for_help=True)
+        self._translations = load_translations(language, HELP_DOMAIN)
 
     def _translate(self, text: str) -> str:
         return self._translations.gettext(" ".join(text.split()))

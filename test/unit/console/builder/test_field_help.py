@@ -3,12 +3,13 @@
 import re
 
 import pytest
+from catalogues import SOURCES, read_catalogue
 
 from sundog.config.load import validate
 from sundog.config.yaml_editor import with_value
 from sundog.console.builder import field_help
 from sundog.console.manual import Manual
-from sundog.language.translation import load_translations, translate
+from sundog.language.translation import translate
 from sundog.resource import parameters
 
 
@@ -62,7 +63,7 @@ def test_every_manual_link_leads_to_a_page_and_a_heading(fields):
 def test_every_text_has_its_japanese_with_the_same_literals(fields):
     texts = texts_to_translate(fields)
     # A name, such as IPMI, is its own translation.
-    listed = load_translations("ja").forms
+    listed = read_catalogue(SOURCES / "ja/fields.po")
     japanese = {text: translate(text, "ja") for text in texts}
     assert [text for text in texts if japanese[text] == text and text not in listed] == []
     for text in texts:
