@@ -119,7 +119,7 @@ def test_floating_address_of_a_member_link_is_put_on_the_group_as_deprecated(hos
     call = (
         "PYTHONPATH=/usr/lib/sundog/lib python3 -c 'from sundog.config.fields import Cidr; from sundog.resource "
         'import floating_ip as f; from sundog.solaris.host import Host; p = f.Params(Cidr("10.84.0.101/24"), '
-        'f.Interface("net0")); f.{}\''
+        'f.InterfaceName("net0")); f.{}\''
     )
     hosts.sh("n1", call.format("start(Host(), p, None)"))
     name = hosts.sh("n1", "ipadm show-addr -p -o addrobj,state,addr | grep ok:10.84.0.101").partition(":")[0]
