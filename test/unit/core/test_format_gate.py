@@ -117,3 +117,10 @@ def test_force_is_refused_while_a_lost_node_may_not_know_generations() -> None:
     cell = Stopped().start("n1", ledger_format=formats.SECOND).run(20.0)
     refusal = forced_quorum.check_force(cell.cluster, [cell.nodes["n1"].build_survivor_report(cell.now)])
     assert refusal == forced_quorum.ForceRefusal(forced_quorum.EARLIER_VERSION)
+
+
+def test_node_that_returns_with_an_older_release_is_awaited_again() -> None:
+    cell = Stopped().start("n1", "n2")
+    cell.old = ("n2",)  # it has booted an earlier boot environment
+    cell.start("n2").start("n3")
+    assert cell.nodes["n1"].gate.list_awaited_nodes() == ["n2"] and not cell.has_started()

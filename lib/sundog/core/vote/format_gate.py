@@ -29,7 +29,7 @@ class FormatGate:
     def __init__(self, name: str, peers: Membership) -> None:
         self._peers = peers
         self._format = 0  # the highest of any ledger that is not empty; 0 before the first
-        self._upgraded = {name}  # the nodes that have advertised a format that is not obsolete
+        self._upgraded = {name}  # the nodes whose last heartbeat has advertised a format that is not obsolete
         self.has_obsolete_ledger = False
 
     @property
@@ -53,7 +53,9 @@ class FormatGate:
     def screen_frame(self, sender: str, body: Body) -> bool:
         """Record what the frame says about formats, and return whether the node may handle it."""
         if isinstance(body, Heartbeat):
-            if sender not in self._upgraded and not is_obsolete(advertised_format(body.not_ready or {})):
+            if is_obsolete(advertised_format(body.not_ready or {})):
+                self._upgraded.discard(sender)  # it may have booted an earlier boot environment
+            else:
                 self._upgraded.add(sender)
         elif isinstance(body, Write):
             self.record_ledger(body.block.ledger)
