@@ -124,3 +124,22 @@ def test_node_that_returns_with_an_older_release_is_awaited_again() -> None:
     cell.old = ("n2",)  # it has booted an earlier boot environment
     cell.start("n2").start("n3")
     assert cell.nodes["n1"].gate.list_awaited_nodes() == ["n2"] and not cell.has_started()
+
+
+def test_leader_that_inherits_an_unheard_member_does_not_raise_the_format() -> None:
+    cell = Stopped()
+    for name in NODES:
+        stored = with_format(cell.stored[name], formats.SEVENTH)
+        ledger = stored.ledger.with_member("n4", replace(stored.ledger.members["n3"], hostid="host-n4"))
+        ledger = replace(ledger, version=ledger.version + 1)
+        blocks = {
+            writer: replace(block, ledger=ledger, version=ledger.version) for writer, block in stored.blocks.items()
+        }
+        boot = events.Boot(f"boot-{name}", cell.runs[name] + 1, f"host-{name}")
+        cell.nodes[name] = Node(cell.cluster, name, boot, replace(stored, blocks=blocks))
+        cell.submit(name, events.Adopted({}))
+    cell.run(30.0)
+    stores = [store.stored for name in NODES for store in effects_of(effects.Store, cell.done[name])]
+    assert any("n4" in stored.ledger.members for stored in stores)
+    # A stored block of a later format would open the gate at the next start.
+    assert {block.ledger.format for stored in stores for block in stored.blocks.values() if block.ledger} == {7}

@@ -338,6 +338,8 @@ class Voting:
             self.resign(now)
         if self.leads and self.roll.is_removed:
             self.resign(now)  # the remaining nodes ignore it, but quorum devices alone could keep it in office
+        if self.leads and self.roll.gate.is_closed:
+            self.resign(now)  # the inherited ledger may name a node that this one has not heard
         if (
             now >= self.quiet_until
             and now >= self.candidacy_at()
