@@ -5,16 +5,13 @@
 JAPANESE_ENCODINGS = ["euc_jp", "euc_jis_2004", "cp932"]
 
 
-def decode_text(data: bytes, *, max_noise: float = 1.0) -> str:
-    """Decode UTF-8, or else a Japanese encoding. If none fits, the bytes that are not UTF-8 become U+FFFD.
-
-    `max_noise`, from 0 to 1, is how implausible the Japanese may look. Lower it if the text may be in another language.
-    """
+def decode_text(data: bytes) -> str:
+    """Decode UTF-8, or else a Japanese encoding. If none fits, the bytes that are not UTF-8 become U+FFFD."""
     try:
         return data.decode()
     except UnicodeDecodeError:
         from charset_normalizer import from_bytes
 
-    matches = from_bytes(data, cp_isolation=JAPANESE_ENCODINGS, threshold=max_noise, preemptive_behaviour=False)
+    matches = from_bytes(data, cp_isolation=JAPANESE_ENCODINGS, threshold=1.0, preemptive_behaviour=False)
     match = min(matches, key=lambda match: JAPANESE_ENCODINGS.index(match.encoding), default=None)
     return str(match) if match else data.decode(errors="replace")

@@ -22,8 +22,6 @@ DIRECTORY = "/var/svc/log"
 TAIL_BYTES = 256 << 10
 START = "start"
 STOP = "stop"
-#: A method has its own locale. Output that looks less like Japanese than this may be in any language.
-_MAX_NOISE = 0.2
 _NOT_PERMITTED = 95
 _DISABLE = 101
 #: Solaris writes the year, and illumos does not. The line that announces a method quotes its command line, which may
@@ -34,6 +32,7 @@ _STARTD_LINE = re.compile(
 _MONTHS = ("Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec")
 _EXECUTING = re.compile(r"Executing (\w+) method")
 _ENDED = re.compile(r'Method "(\w+)" (?:exited with status (\d+)|failed )')
+_KANA = re.compile("[\u3041-\u30ff]")
 _TIMED_OUT = "Method or service exit timed out"
 _DIED = re.compile(r"Stopping because (?:all processes in service exited|process )")
 
@@ -57,7 +56,7 @@ def read_tail(path: str) -> str:
         lines.readline()
     text = bytearray()  # a list of short lines would take forty times their size
     for line in lines:
-        text += decode_text(line, max_noise=_MAX_NOISE).encode()
+        text += _decode_line(line).encode()
     return text.decode()
 
 
@@ -66,6 +65,12 @@ def _read_end(path: str, size: int) -> bytes:
         return read_end(path, size)
     except FileNotFoundError:
         return b""
+
+
+def _decode_line(line: bytes) -> str:
+    """Only kana show that a line is Japanese. A wrong guess could alter a secret, which would then not be removed."""
+    text = decode_text(line)
+    return text if _KANA.search(text) else line.decode(errors="replace")
 
 
 def find_failed_runs(log: str) -> list[FailedRun]:

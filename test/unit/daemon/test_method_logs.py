@@ -140,6 +140,19 @@ def test_a_password_in_a_japanese_encoding_is_removed(lines_of, tmp_path):
     assert lines_of(run("start", "ひみつのことば1 が違います\n", 1).encode("euc_jp")) == [["(removed) が違います"]]
 
 
+def test_a_password_after_a_western_quotation_mark_is_removed(lines_of, tmp_path):
+    """In Shift_JIS, that mark and the first letter of the password would be one character."""
+    (tmp_path / "db").write_text("hunter2secret\n")
+    (tmp_path / "db").chmod(0o600)
+    (lines,) = lines_of(run("start", "password “hunter2secret”x rejected\n", 1).encode("cp1252"))
+    assert lines == ["password \ufffd(removed)\ufffdx rejected"]
+
+
+@pytest.mark.parametrize("message, encoding", [("【エラー】→ だめ", "cp932"), ("■■■ エラーです ■■■", "euc_jp")])
+def test_japanese_output_with_many_symbols_is_readable(lines_of, message, encoding):
+    assert lines_of(run("start", f"{message}\n", 1).encode(encoding)) == [[message]]
+
+
 def test_a_failed_check_of_a_service_has_the_services_own_output_since_its_last_start(tmp_path, monkeypatch):
     monkeypatch.setattr(smf_log, "DIRECTORY", str(tmp_path))
     monkeypatch.setattr(method_logs, "DIRECTORY", str(tmp_path))
