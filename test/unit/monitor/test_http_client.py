@@ -47,7 +47,7 @@ def test_a_text_is_found_in_the_character_set_that_the_page_declares(charset: st
     assert look(answer, expect="さようなら").condition is BAD
 
 
-@pytest.mark.parametrize("charset, head", [("punycode", b""), ("", b'<meta charset="punycode">')])
+@pytest.mark.parametrize("charset, head", [("punycode", b""), ("punycode x", b""), ("", b'<meta charset="punycode">')])
 def test_a_page_is_never_decoded_as_punycode_which_takes_quadratic_time(charset: str, head: bytes) -> None:
     body = head + b"a-" + b"9z" * 100
     assert HttpPage(200, "OK", body, "", charset).in_utf8() == body

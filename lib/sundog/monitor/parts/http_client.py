@@ -53,13 +53,14 @@ class HttpPage(NamedTuple):
 
     def in_utf8(self) -> bytes:
         """Return the body converted to UTF-8 from the character set in which a browser would read it."""
-        from w3lib.encoding import html_body_declared_encoding, html_to_unicode, resolve_encoding
+        from w3lib.encoding import html_body_declared_encoding, html_to_unicode, http_content_type_encoding
 
+        content_type = f"text/html; charset={self.charset}"
         # Before 2.6, w3lib accepts any of Python's codecs. punycode takes quadratic time, and zlib gives no text.
         try:
-            if "punycode" in (resolve_encoding(self.charset), html_body_declared_encoding(self.body)):
+            if "punycode" in (http_content_type_encoding(content_type), html_body_declared_encoding(self.body)):
                 return self.body
-            _, text = html_to_unicode(f"text/html; charset={self.charset}", self.body)
+            _, text = html_to_unicode(content_type, self.body)
         except (LookupError, ValueError):
             return self.body
         return text.encode(errors="replace")
