@@ -44,7 +44,7 @@ class QuorumDeviceRegistry:
 
     def follow(self, devices: dict[str, PassiveHolder], ledger: Ledger) -> None:
         """Switch to the core's devices."""
-        if not (self._is_file_deleted or is_obsolete(ledger.format)):
+        if ledger.version and not (self._is_file_deleted or is_obsolete(ledger.format)):
             self._is_file_deleted = True
             with suppress(OSError):
                 Path(self._path).unlink()

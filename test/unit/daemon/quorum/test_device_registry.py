@@ -74,6 +74,7 @@ def test_every_kind_of_device_is_restored_from_file(tmp_path) -> None:
     path.write_text(json.dumps({name: {"kind": device.kind, **asdict(device)} for name, device in every.items()}))
     registry = QuorumDeviceRegistry(str(path))
     assert registry.devices == every
+    registry.follow(every, Ledger(format=formats.OLDEST))  # the vote file is lost
     registry.follow(every, Ledger(version=5, format=formats.FOURTH))
     assert path.exists()
     registry.follow(every, Ledger(version=6, format=formats.OLDEST))
