@@ -14,6 +14,7 @@ import pytest
 
 from sundog.config.load import load
 from sundog.config.model import DiskHolder
+from sundog.core.cause import codes
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import ONLINE, STARTING
 from sundog.daemon._vote_file.boot_identity import load_stored_state
@@ -73,6 +74,12 @@ def test_vote_file_returns_the_ledger_and_continues_the_incarnations(
     store.save(stored)
     store.close()
     assert VoteStore(str(var / "ledger")).load() == stored
+
+
+@pytest.mark.parametrize("commit, code", [("686187b", codes.MOVE_REQUESTED), ("f176ad1", codes.SHUTDOWN)])
+def test_sentence_of_a_group_is_read_as_its_cause(host: Path, code: str) -> None:
+    group = VoteStore(str(host / "var/sundog/ledger")).load().ledger.groups["tcp"]
+    assert not group.stored_causes and [cause.code for cause in group.causes] == [code]
 
 
 def test_active_configuration_is_found_and_read(host: Path) -> None:

@@ -10,6 +10,8 @@ from pathlib import Path
 
 import pytest
 
+from sundog.alertd.incident_tracker import IncidentTracker
+from sundog.alertd.problem_tracker import ProblemTracker
 from sundog.alertd.queue import AlertQueue
 from sundog.backup.verify import open_backup
 from sundog.config.model import ZooKeeperHolder
@@ -83,3 +85,9 @@ def test_queued_alert_is_still_due(stored):
     queue = AlertQueue(str(stored / "var/sundog/alerts"), 0.0)
     assert [(item.alert, item.message.incident) for item in queue.items()] == [("pager", "11")]
     assert queue.damaged == []
+
+
+def test_alerted_incident_and_problem_are_remembered(stored):
+    folder = str(stored / "var/sundog/alerts")
+    assert list(IncidentTracker(folder, 0.0, 0.0)._notes) == ["11"]
+    assert "no-standby/group/shop" in ProblemTracker(folder)._opened
