@@ -5,9 +5,9 @@ The text between them is the output of the method and of the processes that it h
 that survives a reset of the host, and that also covers a method which SMF has killed.
 """
 
-import io
 import os
 import re
+from collections import deque
 from collections.abc import Iterator
 from contextlib import suppress
 from time import localtime, mktime
@@ -32,6 +32,9 @@ _STARTD_LINE = re.compile(
 _MONTHS = ("Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec")
 _EXECUTING = re.compile(r"Executing (\w+) method")
 _ENDED = re.compile(r'Method "(\w+)" (?:exited with status (\d+)|failed )')
+_LINE_BEYOND_ASCII = re.compile(rb"(?m)^.*[\x80-\xff].*")
+#: An application chooses what it prints, and each guess of an encoding takes time. Earlier lines are read as UTF-8.
+_MAX_GUESSED_LINES = 1000
 _KANA = re.compile("[\u3041-\u30ff]")
 _TIMED_OUT = "Method or service exit timed out"
 _DIED = re.compile(r"Stopping because (?:all processes in service exited|process )")
@@ -51,13 +54,13 @@ def read_tail(path: str) -> str:
         data = _read_end(f"{path}.0", TAIL_BYTES - len(data)) + data
     is_cut = len(data) == TAIL_BYTES
     # A progress bar ends its lines with a carriage return alone.
-    lines = io.BytesIO(data.replace(b"\r\n", b"\n").replace(b"\r", b"\n"))
+    data = data.replace(b"\r\n", b"\n").replace(b"\r", b"\n")
     if is_cut:
-        lines.readline()
-    text = bytearray()  # a list of short lines would take forty times their size
-    for line in lines:
-        text += _decode_line(line).encode()
-    return text.decode()
+        data = data.partition(b"\n")[2]
+    starts = deque((line.start() for line in _LINE_BEYOND_ASCII.finditer(data)), _MAX_GUESSED_LINES)
+    guessed_from = min(starts, default=len(data))
+    guessed = _LINE_BEYOND_ASCII.sub(lambda line: _decode_line(line[0]).encode(), data[guessed_from:])
+    return (data[:guessed_from] + guessed).decode(errors="replace")
 
 
 def _read_end(path: str, size: int) -> bytes:

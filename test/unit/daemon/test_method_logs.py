@@ -153,6 +153,13 @@ def test_japanese_output_with_many_symbols_is_readable(lines_of, message, encodi
     assert lines_of(run("start", f"{message}\n", 1).encode(encoding)) == [[message]]
 
 
+def test_the_encoding_is_guessed_only_for_the_newest_lines_of_a_flood(lines_of, monkeypatch):
+    guessed = []
+    monkeypatch.setattr(smf_log, "decode_text", lambda line: guessed.append(line) or line.decode("euc_jp"))
+    (lines,) = lines_of(run("start", "あ\n" * 50_000 + "だめです\n", 1).encode("euc_jp"))
+    assert (lines[-2:], len(guessed)) == (["あ", "だめです"], 1000)
+
+
 def test_a_failed_check_of_a_service_has_the_services_own_output_since_its_last_start(tmp_path, monkeypatch):
     monkeypatch.setattr(smf_log, "DIRECTORY", str(tmp_path))
     monkeypatch.setattr(method_logs, "DIRECTORY", str(tmp_path))
