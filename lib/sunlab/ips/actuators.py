@@ -47,21 +47,19 @@ class Actuators:
         self._removed = difference.removed
         self._updated = [action for pair in difference.updated for action in pair]
         self._all = [*difference.removed, *difference.added, *self._updated]
-        self._suspended: list[str] = []
+        self._suspended: dict[str, str] = {}  # how each instance was enabled
 
     def run_before(self) -> None:
-        self._suspended = [
-            fmri
-            for fmri in _find_enabled_targets(self._updated, "suspend_fmri")
-            if _read_enabled_state(fmri) == "permanently"
-        ]
-        _svcadm("disable -s -t", self._suspended)
+        targets = _find_enabled_targets(self._updated, "suspend_fmri")
+        self._suspended = {fmri: _read_enabled_state(fmri) for fmri in targets}
+        _svcadm("disable -s -t", targets)
         _svcadm("disable -s", _find_enabled_targets(self._removed, "disable_fmri"))
 
     def run_after_failure(self) -> None:
-        _svcadm("mark maintenance", self._suspended)
+        _svcadm("mark maintenance", list(self._suspended))
 
     def run_after(self) -> None:
         _svcadm("refresh", _find_enabled_targets(self._all, "refresh_fmri"))
         _svcadm("restart", _find_enabled_targets(self._all, "restart_fmri"))
-        _svcadm("enable", self._suspended)
+        for subcommand, former in ("enable", "permanently"), ("enable -t", "temporarily"):
+            _svcadm(subcommand, [fmri for fmri, state in self._suspended.items() if state == former])
