@@ -12,7 +12,10 @@ REASON = "upgrade-of-n2"
 
 
 @pytest.fixture
-def server(coordinator, monkeypatch):  # noqa: F811
+def server(coordinator, monkeypatch, tmp_path):  # noqa: F811
+    (tmp_path / "lock").write_text("4711\npkg\nn2\n20270101T000000Z\n\n")
+    monkeypatch.setattr(package_suspension, "PKG_LOCK", tmp_path / "lock")
+    monkeypatch.setattr(package_suspension, "REPLACING", tmp_path / "replacing")
     groups = {"web": group(), "db": group(owner="n2"), "mail": group(owner="n2")}
     coordinator.status.update(groups={**groups, "off": group(owner="n2", state="offline")})
     monkeypatch.setattr(package_suspension, "Control", lambda **options: Control(coordinator.path, **options))
@@ -27,6 +30,7 @@ def list_requests(server, *keys):
 def test_only_this_nodes_groups_are_suspended_and_they_still_fail_over(server):
     assert package_suspension.main("suspend") == 0
     assert list_requests(server, "group", "reason", "fail_over") == [("db", REASON, True), ("mail", REASON, True)]
+    assert package_suspension.REPLACING.read_text() == "4711"
 
 
 def test_refusal_for_one_group_does_not_cost_the_others_their_suspension(server):
@@ -35,9 +39,10 @@ def test_refusal_for_one_group_does_not_cost_the_others_their_suspension(server)
     assert list_requests(server, "group") == [("db",), ("mail",)]
 
 
-def test_shutdown_suspends_nothing(server, monkeypatch):
+def test_shutdown_suspends_nothing_and_waits_for_no_pkg(server, monkeypatch):
     monkeypatch.setattr(smf, "current_milestone", lambda run: "none")
     assert (package_suspension.main("suspend"), list_requests(server)) == (1, [])
+    assert not package_suspension.REPLACING.exists()
 
 
 def test_host_without_a_coordinator_has_nothing_to_resume(tmp_path):

@@ -9,8 +9,12 @@ Usage: python -m sundog.cli.parts.package_suspension suspend|resume
 `suspend` exits with 1 if there is nothing to resume.
 """
 
+from __future__ import annotations
+
 import sys
 from contextlib import suppress
+from pathlib import Path
+from typing import TYPE_CHECKING
 
 from sundog import platforms, polling, runtime
 from sundog.control.client import Control, Refused
@@ -19,6 +23,13 @@ from sundog.procedures._upgrade_conditions import list_suspended_for_upgrade, na
 from sundog.system.log import log
 from sundog.system.run import run
 
+if TYPE_CHECKING:
+    from sundog.control.replies.status import ClusterStatus
+
+#: Its first line is the process ID of the pkg that runs. It is empty otherwise (pkg5, lockfile.py).
+PKG_LOCK = Path("/var/pkg/lock")
+#: Names the pkg for which smf/sundog-resource waits.
+REPLACING = Path("/var/run/sundog.replacing")
 #: The suspensions expire after this time, for example if pkg has failed.
 DURATION_S = 1800
 #: The limit for either step. With one more request, it is below the timeout of the service's stop method.
@@ -26,20 +37,34 @@ _WITHIN_S = 120.0
 _POLL_S = 0.2
 
 
+def hold_methods() -> None:
+    with suppress(OSError):
+        REPLACING.write_bytes(PKG_LOCK.read_bytes().partition(b"\n")[0])
+
+
+def list_owned_groups(status: ClusterStatus) -> list[str]:
+    groups = status["groups"].items()
+    return [name for name, group in groups if group["owner"] == status["node"] and group["state"] != "offline"]
+
+
+def suspend_group(control: Control, node: str, name: str, *, fail_over: bool) -> None:
+    """Suspend a group for the upgrade of its node. This replaces an earlier suspension for that upgrade."""
+    control.maintain("suspend", group=name, reason=name_suspension(node), for_s=DURATION_S, fail_over=fail_over)
+
+
 def suspend_groups(control: Control) -> bool:
     """Suspend each group that this node owns, and return whether there is any. A refusal does not stop the upgrade."""
     status = control.running()
     if status is None:
         return False
-    node = status["node"]
-    owned = [name for name, group in status["groups"].items() if group["owner"] == node and group["state"] != "offline"]
+    owned = list_owned_groups(status)
     deadline = runtime.current().monotonic() + _WITHIN_S
     for name in owned:
         if runtime.current().monotonic() > deadline:
             log(f"sundog-upgrade: there is no time left to suspend {name} and the groups after it")
             break
         try:
-            control.maintain("suspend", group=name, reason=name_suspension(node), for_s=DURATION_S, fail_over=True)
+            suspend_group(control, status["node"], name, fail_over=True)
         except SundogError as error:
             log(f"sundog-upgrade: {name} is not suspended: {error.what}")
     return bool(owned)
@@ -65,8 +90,11 @@ def main(action: str) -> int:
         if action == "resume":
             resume_groups(control)
             return 0
-        # A shutdown disables the service in the same way as pkg, and must move the groups.
-        return 0 if not platforms.current().host_control.is_shutting_down(run) and suspend_groups(control) else 1
+        # A shutdown disables the service in the same way as pkg. It must move the groups, whichever pkg runs.
+        if platforms.current().host_control.is_shutting_down(run):
+            return 1
+        hold_methods()
+        return 0 if suspend_groups(control) else 1
     except SundogError as error:
         log(f"sundog-upgrade: no group is suspended: {error.what}")
         return 1
