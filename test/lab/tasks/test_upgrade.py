@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from functools import partial
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -23,11 +24,11 @@ SECOND_GROUP = "  other: {nodes: [n2], resources: {server: {type: exec, start: /
 
 
 @contextmanager
-def running_release(folder: Path, preparation_of_n3: str = ":") -> Iterator[Site]:
+def running_release(folder: Path, preparation_of_n3: str = ":", **overrides: Any) -> Iterator[Site]:
     """Yield three hosts that run the last release, with one group on n1 and one on n2."""
     server = "exec, start: /usr/bin/python3 -m http.server 8000 &"
     options = {"server": server, "timeout_s": RESTARTS_WITHIN_S, "platform": "solaris11.4", "more": SECOND_GROUP}
-    place = layout(folder, "older", NET, NODES, **options)
+    place = layout(folder, "older", NET, NODES, **(options | overrides))
     with ExitStack() as stack:
         with installing_release(PREDECESSOR, folder):
             lab = stack.enter_context(Lab.up(place))

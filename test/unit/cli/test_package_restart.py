@@ -8,9 +8,10 @@ from sundog.cli.parts import package_restart
 from sundog.cli.parts.command_context import Session
 from sundog.cli.parts.package_restart import MULTIPLIER_DURATION_S, restart_with_long_leases
 from sundog.core.ledger import formats
+from sundog.errors import ConfigProblem
 from sundog.system.run import CommandResult
 from unit.cli.test_commands import coordinator  # noqa: F401 (fixture)
-from unit.coordinator import RequestHandler
+from unit.coordinator import RequestHandler, group
 
 TIMEOUT_S = 0.5
 
@@ -116,6 +117,33 @@ def test_failfast_is_restarted_after_the_old_coordinator_has_ended(monkeypatch):
     assert restarts[:2] == [("coordinator:default", True), ("failfast:default", False)]
 
 
+@pytest.mark.parametrize("error", [ConfigProblem("pager defines hint"), ImportError("pager defines hint")])
+@pytest.mark.parametrize("is_refused", [False, True])
+def test_coordinator_detaches_if_the_new_release_cannot_load_the_configuration(
+    host, monkeypatch, capfd, error, is_refused
+):
+    def load(path, types):
+        raise error
+
+    def leave():
+        requests = [request for request in host.server.asked if request["op"] == "maintain"]
+        suspended_at_leave.extend((request["group"], request["fail_over"]) for request in requests)
+
+    suspended_at_leave = []
+    host.status.update(groups={"web": group(), "db": group(owner="n2")})
+    if is_refused:
+        host.server.answers["maintain"] = {"ok": False, "error": "db is moving"}
+    monkeypatch.setattr(package_restart, "load", load)
+    monkeypatch.setattr(package_restart, "_read_coordinator_pid", lambda: "7")
+    monkeypatch.setattr(package_restart, "leave_and_restart_daemons", leave)
+    monkeypatch.setattr(package_restart, "restart_daemons", host.restart)
+    status = package_restart.finish_upgrade(Session(host.server.path))
+    assert (status, suspended_at_leave, host.leases_at_restart) == (
+        (1, [], []) if is_refused else (0, [("db", False)], [])
+    )
+    assert "pager defines hint" in capfd.readouterr().err
+
+
 @pytest.mark.parametrize("has_left", [True, False])
 def test_coordinator_on_an_earlier_format_leaves_before_any_daemon_restarts(host, monkeypatch, has_left):
     steps = []
@@ -126,6 +154,7 @@ def test_coordinator_on_an_earlier_format_leaves_before_any_daemon_restarts(host
 
     monkeypatch.setattr(package_restart, "run", run)
     monkeypatch.setattr(package_restart, "restart_daemons", lambda: steps.append("restart"))
+    monkeypatch.setattr(package_restart, "_find_load_problem", lambda: "")
     host.server.quorum["format"] = formats.OLDEST - 1
     package_restart.finish_upgrade(Session(host.server.path))
     assert steps == (["disable", "restart", "enable"] if has_left else ["disable"])

@@ -6,18 +6,27 @@ even if that fails, because they must not keep running with the files of another
 
 A new coordinator gets no lease in a cluster that still uses a format before `formats.OLDEST`, so a restart would reset
 a host that runs a group. The old coordinator then leaves as at a shutdown, and the new one waits without groups.
+
+A coordinator that cannot load the configuration would get no lease either, and the new methods may be unable to stop
+the groups. The old coordinator then detaches from them, which disarms failfast. The new one goes into maintenance with
+the reason, and adopts the groups after the repair.
 """
 
 from __future__ import annotations
 
 import math
+import os
+import sys
 from collections.abc import Callable
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from sundog import polling, runtime
+from sundog import polling, resource, runtime
 from sundog.cli.parts.command_context import Session
+from sundog.cli.parts.package_suspension import list_owned_groups, suspend_group
 from sundog.cli.parts.timeout_multiplier import find_multiplier, set_multiplier, timeouts_of
+from sundog.config.install import DIRECTORY, FILE
+from sundog.config.load import load
 from sundog.core.ledger._features import is_obsolete
 from sundog.core.ledger.timeouts import MAX_MULTIPLIER
 from sundog.errors import SundogError
@@ -42,11 +51,44 @@ _EXIT_TIMEOUT_S = 30.0
 _POLL_S = 0.1
 
 
-def finish_upgrade(session: Session) -> None:
-    if _has_outdated_format(session):
+def finish_upgrade(session: Session) -> int:
+    """Restart the daemons in a way that resets no host. Return 0, or 1 if that is not possible now."""
+    if problem := _find_load_problem():
+        log(f"sundog-upgrade: the new release cannot load the configuration: {problem}")
+        try:
+            _suspend_for_detachment(session)
+        except SundogError as error:
+            log(f"sundog-upgrade: the old daemons keep running: {error.what}; run 'svcadm clear sundog/upgrade' later")
+            return 1
+        log("sundog-upgrade: this node leaves the cluster; correct that, and run 'svcadm clear sundog/coordinator'")
+        leave_and_restart_daemons()
+    elif _has_outdated_format(session):
+        log(
+            "sundog-upgrade: this node leaves the cluster, and joins again when the nodes that "
+            "'sundog log --code FORMAT-WAITS' names run 0.7.0 or are removed"
+        )
         leave_and_restart_daemons()
     else:
         restart_with_long_leases(session, restart_daemons)
+    return 0
+
+
+def _find_load_problem() -> str:
+    """Return why this release cannot load the configuration of a coordinator that runs, or ""."""
+    if not _read_coordinator_pid():
+        return ""
+    try:
+        load(os.path.join(DIRECTORY, FILE), resource.parameters())
+    except Exception as error:  # noqa: BLE001  # any error would end the new coordinator
+        return str(error) or repr(error)
+    return ""
+
+
+def _suspend_for_detachment(session: Session) -> None:
+    """Suspend this node's groups so that they keep running when it leaves. Raises SundogError."""
+    status = session.control.status()
+    for name in list_owned_groups(status):
+        suspend_group(session.control, status["node"], name, fail_over=False)
 
 
 def _has_outdated_format(session: Session) -> bool:
@@ -57,10 +99,6 @@ def _has_outdated_format(session: Session) -> bool:
 
 
 def leave_and_restart_daemons() -> None:
-    log(
-        "sundog-upgrade: this node leaves the cluster, and joins again when the nodes that "
-        "'sundog log --code FORMAT-WAITS' names run 0.7.0 or are removed"
-    )
     result = run(["/usr/sbin/svcadm", "disable", "-s", "-t", _COORDINATOR], timeout_s=_LEAVE_S)
     if not result.ok:
         log(f"sundog-upgrade: the coordinator has not ended: {result.said}; once it runs no groups, reboot this host")
@@ -152,4 +190,4 @@ def _wait_for(session: Session, condition: Callable[[ClusterStatus], bool], with
 
 
 if __name__ == "__main__":
-    finish_upgrade(Session())
+    sys.exit(finish_upgrade(Session()))
