@@ -141,8 +141,8 @@ class RequestHandler(socketserver.StreamRequestHandler):
         self.say({"ok": True, "explain": self.server.explained})
 
     def on_method_logs(self, request: Entry) -> None:
-        # Like a coordinator of an earlier release, unless a test has put a reply into `answers`.
-        self.say({"ok": False, "code": "unknown-op", "error": f"unknown op {request['op']!r}"})
+        """Refuse the request, unless a test has put a reply into `answers`."""
+        self.say({"ok": False, "code": "unsupported", "error": f"{request['op']} is not offered"})
 
     on_drain_status = on_method_logs
 
@@ -177,8 +177,10 @@ class RequestHandler(socketserver.StreamRequestHandler):
         self.say({"ok": True, "text": "configuration 4 is in effect", "version": 4})
 
     def on_journal(self, request: Entry) -> None:
-        """Reply like an earlier version. unit/control/test_history.py tests real coordinators."""
-        self.say({"ok": False, "code": "unknown-op", "error": "unknown op 'journal'"})
+        """Reply with the last entries, without filters. unit/control/test_history.py tests real coordinators."""
+        node = self.server.status["node"]
+        entries = [{"host": node, **entry} for entry in self.server.entries[-request["lines"] :]]
+        self.say({"ok": True, "entries": entries, "hosts": [node], "missing": {}, "cursors": {}})
 
     def on_log(self, request: Entry) -> None:
         sent = max(len(self.server.entries) - request["lines"], 0)

@@ -52,7 +52,7 @@ class RetryLater(SundogError):
 class Message(NamedTuple):
     """A message about an incident or a problem. The first one has `number` 0, and the others are follow-ups.
 
-    Nodes of earlier versions read these fields as a list, so new data must go into `facts`.
+    The files of the alert queue store these fields as a list, so new data must go into `facts`.
     """
 
     cluster: str

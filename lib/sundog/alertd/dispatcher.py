@@ -294,7 +294,7 @@ class AlertDispatcher:
     def _ask(self, **request: Any) -> dict[str, Any]:
         """Send a control request, and return an empty reply if it fails.
 
-        The coordinator may be restarting, or run an earlier version. Queued messages are sent without it.
+        The coordinator may be restarting. Queued messages are sent without it.
         """
         try:
             return self._coordinator.ask(**request)

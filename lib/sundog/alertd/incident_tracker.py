@@ -58,7 +58,7 @@ class IncidentRecord(NamedTuple):
     # While its alert is open: the fields of `_summary`, and the keys "advised" and "fault".
     opened: Mapping[str, Any] | None = None
     only: list[str] | None = None  # the alerts that the next message is for; None: all
-    failures: int | None = None  # how many different failures `state` has; None in an earlier version's record
+    failures: int | None = None  # how many different failures `state` has; None in an older stored record
     down: Sequence[str] = ()  # the groups that the last message reported as down
     relapses: int = 0  # the further outages that `state` has
     omitted: int = 0  # the unsent repetitions after it that are no longer followed
@@ -487,7 +487,7 @@ def _parse(row: Any, now: float) -> IncidentRecord:
 
 
 def _parse_earlier(row: Any, now: float, wall: float) -> IncidentRecord:
-    """Convert a record of an earlier version.
+    """Convert a record that an earlier version has stored.
 
     Those versions queued a message on one node. The other nodes recorded the alerts for which it still waited there.
     """

@@ -252,9 +252,7 @@ class ProblemTracker:
                 yield DueMessage(message, RESOLVED, only=_audience(cluster, opened))
 
     def save(self) -> None:
-        # Earlier versions read only rows of two columns.
-        rows = {key: opened if opened.follow_ups else opened[:2] for key, opened in self._opened.items()}
-        if self._opened != self._saved and write_object(self._path, rows):
+        if self._opened != self._saved and write_object(self._path, self._opened):
             self._saved = dict(self._opened)
 
 

@@ -35,7 +35,7 @@ class QueuedMessage:
     path: str
     alert: str
     at: float  # when it was queued
-    wall: float  # the same by the wall clock, for people and earlier versions
+    wall: float  # the same by the wall clock, for people
     message: Message
     state: str = ""  # as messages.DueMessage.state
     serial: int = 0  # of the last delivery about its key that was known when it was queued
@@ -74,7 +74,7 @@ class AlertQueue:
                 continue
             self._add(item)
             if item.message.incident == STATE:
-                self.drop(item)  # An earlier version queued the state of a light.
+                self.drop(item)  # An earlier version has stored the state of a light here.
 
     def put(
         self, alert: str, message: Message, now: float, wall: float, state: str = "", serial: int = 0

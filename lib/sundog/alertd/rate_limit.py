@@ -19,7 +19,6 @@ REPEAT_INTERVAL_S = 3600.0
 class SentRecord(NamedTuple):
     until: float  # by the steady clock
     missed: int  # repetitions that were dropped since
-    places: str  # only earlier releases use it
     subjects: frozenset[str]
     deliveries: int = 1  # in the interval that ends at `until`
 
@@ -61,7 +60,7 @@ class RepeatLimiter:
             if sent.until > now - REPEAT_INTERVAL_S and about.isdisjoint(sent.subjects)
         }
         if message.resolved:
-            self._sent[_repeat_key(message)] = SentRecord(until, 0, "", about, deliveries)
+            self._sent[_repeat_key(message)] = SentRecord(until, 0, about, deliveries)
         self._is_saved = False
 
     def _same(self, message: Message) -> SentRecord | None:
@@ -69,11 +68,11 @@ class RepeatLimiter:
 
     def save(self) -> None:
         if not self._is_saved:
-            # Earlier versions read the first two columns: the end of the limit by the wall clock, and the count.
+            # The first and the fourth column are unused, and keep their places in the stored rows.
             self._is_saved = write_object(
                 self._path,
                 {
-                    news: [0, sent.missed, sent.until, sent.places, sorted(sent.subjects), sent.deliveries]
+                    news: [0, sent.missed, sent.until, "", sorted(sent.subjects), sent.deliveries]
                     for news, sent in self._sent.items()
                 },
             )
@@ -99,13 +98,12 @@ def _repeat_key(message: Message) -> str:
 
 def _parse(row: Any, now: float) -> SentRecord:
     if len(row) == 2:
-        return SentRecord(now, int(row[1]), "", frozenset())  # of an earlier version: only the count is kept
-    _, missed, until, places, about, *added = row
+        return SentRecord(now, int(row[1]), frozenset())  # stored by an earlier version: only the count is kept
+    _, missed, until, _, about, *added = row
     deliveries = added[-1] if added else 1
     return SentRecord(
         min(float(until), now + REPEAT_INTERVAL_S),
         int(missed),
-        str(places),
         frozenset(about),
         int(deliveries),
     )

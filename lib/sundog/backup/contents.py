@@ -87,11 +87,7 @@ class BackupContents:
 
 
 def to_json(contents: BackupContents) -> str:
-    """Encode the contents. 0.2.0 refuses a backup with a host file that it does not know, and ignores a new field."""
     plain = asdict(contents)
-    files = plain["host_files"]
-    plain["host_files"] = [file for file in files if file["kind"] != CONSOLE_RECORDS]
-    plain["console_state"] = [file for file in files if file["kind"] == CONSOLE_RECORDS]
     plain[message_codec.KEY] = [
         message_codec.describe(text) for text in message_codec.find_messages(list(contents.omitted.items()))
     ]
@@ -110,6 +106,7 @@ def from_json(text: str, path: str) -> BackupContents:
             release=_text(plain["release"]),
             source=_text(plain["source"]),
             files=_texts(plain["files"]),
+            # Backups of 0.7.0 and earlier keep the console's records apart.
             host_files=tuple(map(_host_file, [*plain["host_files"], *plain.get("console_state", ())])),
             secrets=parse_updates(plain["secrets"]),
             rights=tuple(map(_rights, plain["rights"])),

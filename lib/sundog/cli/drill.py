@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from sundog import polling, runtime
-from sundog.cli.parts import completion, resource_table
+from sundog.cli.parts import completion
 from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
 from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import Refused
@@ -89,9 +89,7 @@ def command(
 
 
 def send_request(session: Session, operation: str, group: str, node: str, **fields: Any) -> Any:
-    return resource_table.send_request(
-        session, "sundog preflight", op=operation, group=group, node=node, by=current_user_label(), **fields
-    )
+    return session.control.ask(op=operation, group=group, node=node, by=current_user_label(), **fields)
 
 
 def run_drill(session: Session, group: str, node: str, kept: str = "", hold: bool = False) -> DrillReply:

@@ -152,7 +152,7 @@ def _describe_recovery(group: str, explanation: GroupExplanation) -> Iterator[st
 
 
 def fetch_method_logs(session: Session, group: str) -> dict[str, Any]:
-    """Return the JSON fields with the logs of failed methods, or nothing from an earlier coordinator."""
+    """Return the JSON fields with the logs of failed methods, or nothing if the request is refused."""
     try:
         reply = session.control.ask(op="method-logs", group=group)
     except Refused:

@@ -181,8 +181,7 @@ def show_availability(
     answer = session.control.ask(op="availability", **({"days": days} if days else {}))
     configured = {row["group"] for row in answer["groups"]}
     if removed := [name for name in groups if name not in configured and not is_pattern(name)]:
-        with suppress(Refused):  # by the coordinator of an earlier release
-            answer = session.control.ask(op="availability", days=days or PERIOD_DAYS, removed=removed)
+        answer = session.control.ask(op="availability", days=days or PERIOD_DAYS, removed=removed)
     rows = _select_rows(session, answer["groups"], groups) if groups else answer["groups"]
     report_skipped(answer["skipped"])
     if calendar_period and rows:

@@ -146,9 +146,7 @@ def find_blockers(cluster: Cluster, here: str, own: ClusterKey, new: ClusterKey,
                 )
             )
         elif key_state == key_rotation.UNKNOWN:
-            blockers.append(
-                msg("{node} runs an earlier version of Sundog, or has no openssl: upgrade it first", node=node)
-            )
+            blockers.append(msg("{node} offers no encrypted connection: it has another key, or no openssl", node=node))
         elif key_state not in wanted:
             blockers.append(
                 msg(

@@ -10,7 +10,7 @@ import click
 
 from sundog import runtime
 from sundog.cli.group import wait_options
-from sundog.cli.parts import completion, resource_table
+from sundog.cli.parts import completion
 from sundog.cli.parts._confirmation import require_confirmation
 from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut, json_option, pass_session
 from sundog.cli.parts.durations import parse_seconds
@@ -122,7 +122,7 @@ def list_replicas(session: Session, groups: Sequence[str]) -> None:
 
 
 def fetch_replicas(session: Session, group: str) -> ReplicasReply:
-    return resource_table.send_request(session, "sundog status", op="replicas", group=group)
+    return session.control.ask(op="replicas", group=group)
 
 
 def _fetch_replica_for(operation: str, session: Session, group: str) -> ReplicasReply:
@@ -266,9 +266,7 @@ def resume(session: Session, group: str) -> None:
 
 def set_paused(session: Session, request: str, group: str) -> bool:
     """Send `pause` or `resume`, and return whether it changed anything."""
-    reply: ChangedReply = resource_table.send_request(
-        session, "sundog status", op=f"replica-{request}", group=group, by=current_user_label()
-    )
+    reply: ChangedReply = session.control.ask(op=f"replica-{request}", group=group, by=current_user_label())
     session.record_change(reply["changed"])
     return bool(reply["changed"])
 

@@ -115,8 +115,7 @@ def _switch(
     reason: str = "",
 ) -> None:
     group, name = recovery_suspension.resolve_active_name(session, "resource", resource)
-    with resource_table.explain_older_coordinator("sundog upgrade"):
-        plan = _resource_switch.prepare(session, request, group, name)
+    plan = _resource_switch.prepare(session, request, group, name)
     label = _zone_names.describe_resource(require_group(session.control.status(), group), group, name)
     text = join("\n", _resource_switch.describe_plan(plan, request, group, name, label))
     session.record_change(False)
@@ -172,11 +171,10 @@ def confirm_stop(session: Session, resource: str, node: str | None, yes: bool) -
     node = node or _stop_confirmation.find_owing_node(session, f"{group}.{name}")
     if not node and "." in resource:  # only a resource whose stop is owed may have been removed
         group, name = recovery_suspension.resolve_active_name(session, "resource", resource)
-    with resource_table.explain_older_coordinator("sundog upgrade"):
-        if node:
-            text = _stop_confirmation.confirm_owed_stop(session, group, name, node, yes)
-        else:
-            text = _stop_confirmation.confirm_stop(session, group, name, yes)
+    if node:
+        text = _stop_confirmation.confirm_owed_stop(session, group, name, node, yes)
+    else:
+        text = _stop_confirmation.confirm_stop(session, group, name, yes)
     session.print_result(text, {"ok": True, **session.facts})
 
 
@@ -210,11 +208,10 @@ def restart(session: Session, resource: str, wait: bool, timeout: float, update:
             param_hint="'--timeout'",
         )
     group, name = recovery_suspension.resolve_active_name(session, "resource", resource)
-    with resource_table.explain_older_coordinator(f"sundog group restart {group}"):
-        if update:
-            text = _restart_with_update(session, group, name, timeout, wait)
-        else:
-            text = resource_restart.carry_out(session, group, name, timeout, wait)
+    if update:
+        text = _restart_with_update(session, group, name, timeout, wait)
+    else:
+        text = resource_restart.carry_out(session, group, name, timeout, wait)
     session.print_result(text, {"ok": True, **session.facts})
 
 

@@ -13,7 +13,6 @@ from sundog.cli.parts._selection import Selection, select_names
 from sundog.cli.parts.command_context import (
     EXITS,
     NO_DAEMON,
-    Failed,
     Session,
     json_option,
     pass_session,
@@ -187,11 +186,7 @@ def format_application_section(status: ClusterStatus) -> str:
 
 
 def format_resource_section(session: Session, groups: Sequence[str], hidden: Collection[str] = ()) -> str:
-    """Return the table of resources, or "" if the coordinator is too old to list them."""
-    try:
-        return "\n\n" + resource_table.format_table(resource_table.fetch_resources(session, groups, hidden))
-    except Failed:
-        return ""
+    return "\n\n" + resource_table.format_table(resource_table.fetch_resources(session, groups, hidden))
 
 
 def show_from_peer(session: Session, groups: Sequence[str], reason: str, every: bool) -> bool:

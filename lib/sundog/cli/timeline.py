@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, cast
 import click
 
 from sundog.cli.parts import completion
-from sundog.cli.parts.cause_codes import is_unknown_operation
 from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
 from sundog.control.client import NoDaemon, Refused
 from sundog.durations import format_downtime, format_seconds
@@ -101,15 +100,11 @@ def _has_moves(session: Session, group: str) -> bool:
 
 
 def fetch_timeline(session: Session, group: str, count: int) -> TimelineReply | None:
-    """Return the timeline from the coordinator, or None if it is down or of an earlier version."""
+    """Return the timeline from the coordinator, or None if it is down."""
     try:
         return session.control.ask(op="timeline", group=group, moves=count)
     except NoDaemon:
         return None
-    except Refused as error:
-        if is_unknown_operation(error):
-            return None
-        raise
 
 
 def format_timeline(group: str, moves: Sequence[GroupMove], width: int) -> str:

@@ -61,9 +61,7 @@ _JOURNALLED_FIELDS = (
     "move_votes",
     "dry_run",
 )
-_SINGLE_SIGN_ON_REMEDY = msg(
-    "your rights come from oidc.rights in console.yaml, which a node with an earlier version of Sundog ignores"
-)
+_SINGLE_SIGN_ON_REMEDY = msg("your rights come from oidc.rights in console.yaml")
 
 
 def routes() -> list[Route]:

@@ -18,7 +18,7 @@ from sundog.console.coordinator_connections import (
     cancel_tasks,
 )
 from sundog.console.translations import add_translations
-from sundog.control.operation_table import UNKNOWN_OP, UNSUPPORTED
+from sundog.control.operation_table import UNSUPPORTED
 from sundog.control.rights import Rights, filter_status
 from sundog.json_types import Answer
 from sundog.language import ENGLISH
@@ -274,7 +274,7 @@ class ClusterFeed:
                     reply = await endpoint.ask(request, 2 * _VIEWER_S)
                 if reply.get("ok"):
                     pause_s = 0.1
-                elif reply.get("code") in (None, UNKNOWN_OP, UNSUPPORTED):
+                elif reply.get("code") in (None, UNSUPPORTED):
                     pause_s = _SILENCE_RETRY_S
             if reply.get("digest", "") != digest and (self._silent or reply.get("silent")):
                 self._silent = reply.get("silent", [])

@@ -5,7 +5,6 @@ It starts as root, reads its secrets, binds its port, and then drops to its own 
 
 import argparse
 import asyncio
-import contextlib
 import errno
 import json
 import os
@@ -192,8 +191,6 @@ def serve(path: str, background: bool) -> int:
     listener = listen(config.address, config.port)
     os.umask(0o022)
     make_run_directory(RUN_DIRECTORY)
-    with contextlib.suppress(FileNotFoundError):
-        os.unlink(f"{RUN_DIRECTORY}/passwords.{config.port}")  # the socket of earlier releases
     checker = PasswordChecker(f"{RUN_DIRECTORY}/console.{config.port}/passwords", user.pw_uid, listener)
     # Imported here, so that the process that stays root does not load the web server.
     from sundog.console.app import ConsoleServer

@@ -57,7 +57,7 @@ class NoDaemon(SundogError):
 
 
 class Refused(SundogError):
-    """The coordinator or the leader refused the request. The code is "refused" if an earlier version sent none."""
+    """The coordinator or the leader refused the request."""
 
     code = "refused"
 

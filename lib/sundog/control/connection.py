@@ -28,7 +28,7 @@ class MalformedReply(ConnectionClosed):
 
 
 def ask_for_ids(request: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the request with the key that asks for the message IDs of its replies. Earlier releases ignore the key."""
+    """Return the request with the key that asks for the message IDs of its replies."""
     return {**request, message_codec.KEY: []}
 
 

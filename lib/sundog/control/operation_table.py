@@ -25,7 +25,7 @@ REQUIRED: Any = object()
 GROUP_REQUESTS = ("online", "offline", "move", "restart", "clear")
 #: These need rights to the whole cluster. A failed forced stop may reset a host that runs other users' groups.
 CLUSTER_REQUESTS = ("offline-anyway", "move-anyway", "accept", "stop-cluster", "stop-cluster-anyway", "start-cluster")
-#: The only read-only request. Clients of the first release use it; the operation `explain` returns more.
+#: The only read-only request. The operation `explain` returns more.
 EXPLAIN_REQUEST = "explain"
 #: The limit for a request that one node forwards to another is slightly higher (`peer_requests.MAX_TIMEOUT_S`).
 MAX_RESTART_WAIT_S = 24 * 3600

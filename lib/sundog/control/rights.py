@@ -400,8 +400,6 @@ def _filter_health(status: Answer, groups: frozenset[str], has_zones: bool) -> A
 
     For the administrator of a zone, the health follows from those problems alone.
     """
-    if "health" not in status:
-        return {}
     visible = [
         problem for problem in status["problems"] if problem["group"] in groups or problem["code"] in _PUBLIC_PROBLEMS
     ]

@@ -166,7 +166,7 @@ class AgentDevice(Device):
     def _find_agent(self) -> str:
         """Return the path of the agent.
 
-        Raises FenceFailed, also for an unreliable agent that an earlier version accepted.
+        Raises FenceFailed, also for an unreliable agent in a stored configuration.
         """
         problem = unsafe_reason(self.params.agent, dict(self.params.options))
         if problem:

@@ -70,9 +70,8 @@ class NodeReport(NamedTuple):
     running_drill: str = ""  # the group
     restarts: Mapping[str, Mapping[str, int]] = {}  # group -> resource -> restarts within its restart window
     awaited_services: Mapping[str, tuple[HostServiceProblem, ...]] = {}  # by starting group
-    verdicts: Mapping[str, Verdict] | None = None  # by group; None if an earlier release wrote or forwarded it
+    verdicts: Mapping[str, Verdict] = {}  # by group
     last_rounds: Mapping[str, str] = {}  # group -> the time of this node's copy, while no source updates it
-    kept_datasets: Mapping[str, str] = {}  # only earlier releases report it
     failed_services: Mapping[str, Mapping[str, tuple[str, ...]]] = {}  # group -> check -> FMRIs in its last bad result
     carriers: Mapping[str, str] = {}  # peer -> the node or quorum device through which alone its frames arrive
     start_errors: Mapping[str, Mapping[str, StartError]] = {}  # by group and resource, while the resource is down

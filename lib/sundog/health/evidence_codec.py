@@ -22,8 +22,7 @@ _REPORTED_FIELDS = Problem._fields.index("occurrences") + 1
 def write_report(report: NodeReport) -> dict[str, Any]:
     plain = report._asdict()
     plain["problems"] = [problem[:_REPORTED_FIELDS] for problem in report.problems]
-    if report.verdicts is not None:
-        plain["verdicts"] = {group: _write_verdict(verdict) for group, verdict in report.verdicts.items()}
+    plain["verdicts"] = {group: _write_verdict(verdict) for group, verdict in report.verdicts.items()}
     return plain
 
 
@@ -47,51 +46,44 @@ def read_report(plain: Mapping[str, Any]) -> NodeReport:
         ),
         resources={str(group): _texts(states) for group, states in plain["resources"].items()},
         is_distrusted=bool(plain["is_distrusted"]),
-        system_uuid=str(plain.get("system_uuid", "")),
-        refused_accounts=tuple(map(str, plain.get("refused_accounts", ()))),
-        hypervisor=str(plain.get("hypervisor", "")),
-        drill_results=read_drill_results(plain.get("drill_results", {})),
-        running_drill=str(plain.get("running_drill", "")),
+        system_uuid=str(plain["system_uuid"]),
+        refused_accounts=tuple(map(str, plain["refused_accounts"])),
+        hypervisor=str(plain["hypervisor"]),
+        drill_results=read_drill_results(plain["drill_results"]),
+        running_drill=str(plain["running_drill"]),
         awaited_services={
             str(group): tuple(HostServiceProblem(*map(str, row[:4])) for row in rows)
-            for group, rows in plain.get("awaited_services", {}).items()
+            for group, rows in plain["awaited_services"].items()
         },
         restarts={
             str(group): {str(resource): int(count) for resource, count in counts.items()}
-            for group, counts in plain.get("restarts", {}).items()
+            for group, counts in plain["restarts"].items()
         },
-        verdicts=_read_verdicts(plain.get("verdicts")),
-        last_rounds=_texts(plain.get("last_rounds", {})),
-        carriers=_texts(plain.get("carriers", {})),
+        # A node of 0.7.0 sends null if it could not build its report.
+        verdicts={str(group): _read_verdict(row) for group, row in (plain["verdicts"] or {}).items()},
+        last_rounds=_texts(plain["last_rounds"]),
+        carriers=_texts(plain["carriers"]),
         failed_services={
             str(group): {str(check): tuple(map(str, fmris)) for check, fmris in by_check.items()}
-            for group, by_check in plain.get("failed_services", {}).items()
+            for group, by_check in plain["failed_services"].items()
         },
         start_errors={
             str(group): {str(resource): StartError(str(row[0]), str(row[1])) for resource, row in rows.items()}
-            for group, rows in plain.get("start_errors", {}).items()
+            for group, rows in plain["start_errors"].items()
         },
-        unchecked_groups=tuple(map(str, plain.get("unchecked_groups", ()))),
-        device_refusals=_texts(plain.get("device_refusals", {})),
-        awaited_devices=_texts(plain.get("awaited_devices", {})),
-        slow_disks={
-            str(disk): SlowDisk(float(row[0]), int(row[1])) for disk, row in plain.get("slow_disks", {}).items()
-        },
+        unchecked_groups=tuple(map(str, plain["unchecked_groups"])),
+        device_refusals=_texts(plain["device_refusals"]),
+        awaited_devices=_texts(plain.get("awaited_devices", {})),  # a node of 0.7.0 sends none
+        slow_disks={str(disk): SlowDisk(float(row[0]), int(row[1])) for disk, row in plain["slow_disks"].items()},
     )
 
 
-def _read_verdicts(plain: Mapping[str, Any] | None) -> dict[str, Verdict] | None:
-    if plain is None:
-        return None
-    return {str(group): _read_verdict(row) for group, row in plain.items()}
-
-
 def _read_verdict(row: list[Any]) -> Verdict:
-    resource_states = _texts(row[3]) if row[3:] else {}
-    proof = row[4] if row[4:] and isinstance(row[4], int) else 0
     applications = {str(name): _read_verdict(part) for name, part in row[5].items()} if row[6:] else {}
     critical = _read_verdict(row[6]) if row[6:] and row[6] else None
-    return Verdict(str(row[0]), codes.from_json(row[1]), int(row[2]), resource_states, proof, applications, critical)
+    return Verdict(
+        str(row[0]), codes.from_json(row[1]), int(row[2]), _texts(row[3]), int(row[4]), applications, critical
+    )
 
 
 def read_drill_results(plain: Mapping[str, Any]) -> dict[str, DrillResult]:
@@ -102,7 +94,7 @@ def read_drill_results(plain: Mapping[str, Any]) -> dict[str, DrillResult]:
 
 
 def _read_problem(fields: list[Any]) -> Problem:
-    code, name, node, message, remedy, group, planned = fields[:7]
+    code, name, node, message, remedy, group, planned, occurrences = fields[:_REPORTED_FIELDS]
     problem = Problem(
         str(code),
         str(name),
@@ -111,7 +103,7 @@ def _read_problem(fields: list[Any]) -> Problem:
         str(remedy),
         str(group) if group else None,
         bool(planned),
-        int(fields[7]) if len(fields) > 7 else 0,
+        int(occurrences),
     )
     if problem.code not in PROBLEM_TYPES:
         # A later version reported this code. This version cannot evaluate the problem, but must not hide it.
@@ -126,9 +118,9 @@ def read_view(plain: Mapping[str, Any]) -> ClusterView:
         _texts(plain["lost_votes"]),
         _texts(plain["no_standby"]),
         tuple(map(str, plain["old_configuration"])),
-        {str(group): _texts(reasons) for group, reasons in plain.get("unready_standbys", {}).items()},
-        tuple((str(network[0]), str(network[1])) for network in plain.get("lost_networks", ())),
-        tuple(tuple(map(str, groups)) for groups in plain.get("cut_off_groups", ())),
+        {str(group): _texts(reasons) for group, reasons in plain["unready_standbys"].items()},
+        tuple((str(network[0]), str(network[1])) for network in plain["lost_networks"]),
+        tuple(tuple(map(str, groups)) for groups in plain["cut_off_groups"]),
     )
 
 

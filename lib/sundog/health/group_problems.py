@@ -20,7 +20,7 @@ from sundog.health.problem import Problem, join_names
 from sundog.health.service_state import ServiceState, is_owner_down
 from sundog.messages import msg
 
-#: An owner reports these problems only for nodes of earlier releases.
+#: An owner of 0.7.0 reports these problems beside its verdicts, from which they are derived here.
 _VERDICT_PROBLEMS = ("group-down", "group-unhealthy", "group-in-transition")
 #: An owner's report of these problems is valid only while the group is online on that node.
 _CHECK_PROBLEMS = ("check-failed", "check-warning", "check-unknown", "next-start-at-risk", "pool-filling")
@@ -90,7 +90,7 @@ def find_unexplained_doubts(evidence: Evidence, explained: Collection[str | None
     if not evidence.ledger.maintenance:
         doubts.append(codes.PART_SUSPENDED)  # the report is from before the end of the suspension
     for node, report in evidence.reports.items():
-        for name, verdict in (report.verdicts or {}).items():
+        for name, verdict in report.verdicts.items():
             if verdict.cause.code not in doubts or name in explained:
                 continue
             service = service_state.read_with_quorum(name, evidence)
@@ -131,8 +131,7 @@ def describe_online_group(name: str, owner: str, service: ServiceState) -> Probl
         template = msg("group {group} is not verified on {node} yet: {reason}")
     else:
         return None
-    # The reason from an earlier release is a whole message.
-    message = service.reason if service.code == codes.OTHER else template.format(**fields)
+    message = template.format(**fields)
     remedy = explain if service.state == FAILED else msg("if this lasts, {explain}", explain=explain)
     if service.code == codes.CLIENTS_BLOCKED:
         remedy = msg("repair the cause: Sundog restarts nothing for this, and moves a group only for a lost link")

@@ -32,6 +32,6 @@ def describe_owed_stop(
         node=node,
         resource=label,
     )
-    if not supports(ledger.format, Feature.OWED_STOPS):  # nodes of earlier releases do not know the code
+    if not supports(ledger.format, Feature.OWED_STOPS):  # nodes of 0.7.0 do not know the code
         return Problem("check-warning", label, node, message, remedy)
     return Problem("stop-owed", label, node, message, remedy, group if has_group else None)

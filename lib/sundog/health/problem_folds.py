@@ -7,7 +7,7 @@ from typing import Any
 def fold_problems[Row: Mapping[str, Any]](problems: Sequence[Row]) -> list[list[Row]]:
     """Return a list for each root cause: the cause, then its consequences. Each list ranks as its worst problem.
 
-    A problem stands alone if its cause was filtered out, or if an earlier release has reported it.
+    A problem stands alone if its cause was filtered out.
     """
     positions = {problem["id"]: position for position, problem in enumerate(problems) if "id" in problem}
     folds: dict[int, list[Row]] = {}

@@ -195,7 +195,7 @@ def list_contained_failures(group: str, evidence: Evidence) -> dict[str, codes.C
 def _find_verdict(group: str, entry: GroupEntry, evidence: Evidence) -> Verdict | None:
     """Return the owner's verdict on the present epoch, if a current report has it."""
     report = evidence.reports.get(entry.owner or "")
-    verdict = report.verdicts.get(group) if report is not None and report.verdicts else None
+    verdict = report.verdicts.get(group) if report is not None else None
     return verdict if verdict is not None and verdict.epoch == entry.epoch else None
 
 
@@ -299,7 +299,7 @@ def _read_owners_report(group: str, entry: GroupEntry, evidence: Evidence) -> Se
         return _unknown(NO_REPORT, msg("there is no current health report from {node}", node=owner))
     if any(problem.code == "health-failed" for problem in report.problems):
         return NOT_ASSESSED
-    verdict = (report.verdicts or {}).get(group)
+    verdict = report.verdicts.get(group)
     if verdict is not None and verdict.epoch == entry.epoch:
         return read_verdict(verdict)
     # The ledger has the start before the owner's next report arrives.

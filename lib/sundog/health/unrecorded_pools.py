@@ -13,6 +13,6 @@ def describe_unrecorded_pool(group: str, pool: str, node: str, message: str, led
         pool=pool,
         node=node,
     )
-    if not supports(ledger.format, Feature.LOST_HALVES):  # nodes of earlier releases do not know the code
+    if not supports(ledger.format, Feature.LOST_HALVES):  # nodes of 0.7.0 do not know the code
         return Problem("check-warning", pool, node, message, remedy)
     return Problem("pool-unrecorded", pool, node, message, remedy, group)

@@ -20,12 +20,10 @@ def collect_state(places: NodePaths) -> dict[str, Any]:
 
 
 def store_state(payload: dict[str, Any], places: NodePaths) -> None:
-    """Store the received state. A host of an earlier version sends none. Raises SundogError."""
-    SecretStore(places.etc, places.var).apply(parse_updates(payload.get("secrets", {})))
+    """Store the received state. Raises SundogError."""
+    SecretStore(places.etc, places.var).apply(parse_updates(payload["secrets"]))
     try:
-        first_import_after_restore.mark_pending(
-            {str(pool): str(guid) for pool, guid in payload.get("restored", {}).items()}
-        )
+        first_import_after_restore.mark_pending({str(pool): str(guid) for pool, guid in payload["restored"].items()})
     except OSError as error:
         raise SundogError(
             msg("{path}: {error}", path=error.filename, error=strerror(error)), msg("run it as root")

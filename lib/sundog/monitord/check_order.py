@@ -23,8 +23,8 @@ class CheckSpec(NamedTuple):
     tries: int = 2
     start_wait_s: float | None = None
     zone: str = ""
-    unit: str = ""  # the host's name of the resource's unit; a coordinator of 0.1 sends none
-    question: str = ""  # the monitor's key (monitord/check_fingerprints.py); an earlier coordinator sends none
+    unit: str = ""  # the host's name of the resource's unit; empty for a monitor
+    question: str = ""  # the monitor's key (monitord/check_fingerprints.py); empty for a resource
     variables: Mapping[str, str] = {}  # for an operator's command
     #: Where the processes of a monitor's resource are: in this zone, or else in this SMF instance.
     resource_zone: str = ""

@@ -35,8 +35,6 @@ def replayed(
 ) -> Plain:
     """Replay a monitor's stored results for each pair of timeout and tries, and return the failures for each pair."""
     replays = [result_replay.Replay(within_s, tries, retry_every_s, on_timeout) for within_s, tries in settings]
-    # Earlier versions cannot read `repeats`. They are not members of a cluster that has retry settings.
-    fields = slice(None if retry_every_s else result_replay.ReplayedFailure._fields.index("repeats"))
     count = 0
     first = None
     slowest_s = 0.0
@@ -51,7 +49,7 @@ def replayed(
         "answers": count,
         "first": first,
         "slowest_s": round(slowest_s, 4),
-        "failures": [[failure[fields] for failure in finished.failures[-MAX_FAILURES:]] for finished in replays],
+        "failures": [finished.failures[-MAX_FAILURES:] for finished in replays],
     }
 
 

@@ -10,7 +10,7 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import Any, NamedTuple
 
-from sundog import fmris, platforms
+from sundog import platforms
 from sundog._interfaces.monitor_type import load_monitor_type
 from sundog._interfaces.resource_type import ResourceType, load_type
 from sundog._plugin_type import PluginType
@@ -78,8 +78,7 @@ class CheckHost(Host):
 
     def __init__(self, cache: CommandCache, order: CheckOrder) -> None:
         super().__init__(self._run_cached)
-        # A coordinator of 0.1 names no unit. Its instances have a dot in their names.
-        self.fmri = order.spec.unit or fmris.resource_fmri(order.spec.type, order.group, order.resource, fmris.DOT)
+        self.fmri = order.spec.unit
         self.variables = order.spec.variables
         self.surroundings = order.spec.surroundings
         self._cache = cache

@@ -112,8 +112,6 @@ class CheckScheduler:
             run = int(definition.get("first_run", definition.get("run", 0)))
             same = old is not None and old.epoch == epoch and (first or old.run == run)
             items = old.items if old is not None and same else {}
-            if old is not None and not same and (old.epoch, old.run) == (epoch, definition.get("previous_run")):
-                items = {check: item for check, item in old.items.items() if check in definition["continued"]}
             self.groups[name] = CheckedGroup(
                 epoch,
                 run,

@@ -32,7 +32,7 @@ def find_upgrade_blockers(status: ClusterStatus, before: ClusterStatus | None = 
     """Return the reasons why no further node may get the package, given the status `before` the last node's turn."""
     if before is None:
         return find_patch_blockers(status, {})
-    # An earlier release reports no applications.
+    # An application that `before` lacks has the rank of its group.
     ranks = {service.name: service.rank for service in _list_services(before)}
     baseline = {
         service.name: ranks.get(service.name, ranks.get(service.group, DOWN)) for service in _list_services(status)

@@ -25,11 +25,7 @@ _VOTES_POLL_S = 0.5
 
 
 def prepare(session: ProcedureSession, site: str, move_votes: bool = False) -> SitePlan:
-    return fetch_plan(session, site, "switchover", **_vote_fields(move_votes), **session.consent)
-
-
-def _vote_fields(move_votes: bool) -> dict[str, bool]:
-    return {"move_votes": True} if move_votes else {}  # a coordinator of an earlier release does not know the field
+    return fetch_plan(session, site, "switchover", move_votes=move_votes, **session.consent)
 
 
 def find_targets(plan: SitePlan) -> dict[str, str | None]:
@@ -71,17 +67,17 @@ def carry_out(session: ProcedureSession, plan: SitePlan, timeout_s: float) -> st
     for row in rows_with(plan, "move"):
         if row["target"] and "replica" in before.get(row["group"], {}):
             send_round(session, row["group"], row["target"], timeout_s)
-    fields = _vote_fields(plan.get("moves_votes", False))
-    holders = session.control.ask(op="quorum")["quorum"]["holders"] if fields else {}
+    move_votes = plan.get("moves_votes", False)
+    holders = session.control.ask(op="quorum")["quorum"]["holders"] if move_votes else {}
     voters_before = {name for name, voter in holders.items() if voter["votes"]}
-    if targets or fields:
+    if targets or move_votes:
         reply = session.ask(
             PLAN_TIMEOUT_S,
             op="site-switchover",
             site=plan["site"],
             nodes=targets,
             by=current_user_label(),
-            **fields,
+            move_votes=move_votes,
             **session.consent,
         )
         session.record_change(len(reply["refused"]) < len(targets) or not targets)
@@ -91,7 +87,7 @@ def carry_out(session: ProcedureSession, plan: SitePlan, timeout_s: float) -> st
                 row["text"] = msg("the leader has refused to move {group}", group=row["group"])
     with continues_after_interrupt(msg("site switchover")):
         summary = await_groups(session, plan, before, timeout_s, began_at)
-        if fields:
+        if move_votes:
             _await_votes(session, voters_before, timeout_s)
     return summary
 

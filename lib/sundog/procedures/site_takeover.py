@@ -75,7 +75,7 @@ def carry_out(session: ProcedureSession, plan: SitePlan, timeout_s: float) -> st
         forced_quorum.carry_out(session, plan["lost_nodes"])
         session.report(msg("quorum is forced"))
     elif rows_with(plan, "start"):
-        with suppress(Refused):  # a coordinator of an earlier release lacks the operation
+        with suppress(Refused):  # the record needs the right `configure`, and the takeover does not
             session.control.ask(op="site-takeover", site=plan["site"], by=current_user_label())
     before = await_release(session, plan, timeout_s)
     request_starts(session, plan)

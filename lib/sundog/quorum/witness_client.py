@@ -33,7 +33,7 @@ class WitnessClient(QuorumDeviceClient):
     `within_s` is the timeout of an exchange, including the connect. `holder` is the witness's name in the
     configuration.
 
-    A witness normally has its own key, derived from the cluster key; a witness of the first release has the cluster key
+    A witness normally has its own key, derived from the cluster key; its key file may also hold the cluster key
     itself. For a witness with its own key, blocks are signed and encrypted with a further key that the witness lacks,
     so it can store blocks but can neither forge nor read them.
     """
@@ -71,7 +71,7 @@ class WitnessClient(QuorumDeviceClient):
         self._exchange(None, witness_messages.CLEAR)
         if self.store_id == store_id:
             raise QuorumDeviceRefused(
-                msg("{where} has kept its old votes: it is in use, or runs an earlier version", where=self.where),
+                msg("{where} has kept its old votes: it is in use", where=self.where),
                 costing_a_vote(
                     msg(
                         "if no cluster uses it, stop the witness, remove the subdirectory of {cluster} from its "

@@ -13,8 +13,7 @@ from sundog.net.tcp.witness_handshake import AuthenticationFailed
 from sundog.records import dataclass
 
 STORE_ID_LENGTH = 16  # characters
-#: A flag in the number of a request without a block: clear the store if it is at exactly that number. A witness of an
-#: earlier version treats such a request as a read.
+#: A flag in the number of a request without a block: clear the store if it is at exactly that number.
 CLEAR = 1 << 63
 _REQUEST = struct.Struct(">Q?")
 _REPLY = struct.Struct(f">{STORE_ID_LENGTH}sQH")

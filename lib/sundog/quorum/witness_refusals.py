@@ -1,7 +1,7 @@
 """The refusals that a witness sends, and the messages that a node shows for them.
 
-Nodes of earlier releases print a refusal as it arrives, so it can carry no ID. Its wording is therefore part of the
-protocol, and must not change. The messages may be reworded.
+A refusal carries no ID, and nodes recognise it by its wording. That wording is therefore part of the protocol, and
+must not change. The messages may be reworded.
 """
 
 import re

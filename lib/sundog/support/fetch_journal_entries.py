@@ -8,8 +8,7 @@ from typing import Any
 
 import click
 
-from sundog.control.client import NoDaemon, Refused
-from sundog.control.operation_table import UNKNOWN_OP
+from sundog.control.client import NoDaemon
 from sundog.incident import journal_entries
 from sundog.incident.entry_parser import SkippedData
 from sundog.incident.journal_entries import MAX_LINES, RECENT_ENTRIES, Entry, EntryFilter, NoJournal
@@ -27,11 +26,6 @@ def read_cluster_journal(session: DiagnosticClient, lines: int, follow: bool, ch
     try:
         # To follow the journals, the position of the end of each is needed.
         answer = session.control.ask(**choice.request(min(max(lines, RECENT_ENTRIES * follow), MAX_LINES)))
-    except Refused as error:
-        if error.code != UNKNOWN_OP:
-            raise
-        yield from read_local_journal(session, lines, follow, choice)
-        return
     except NoDaemon as error:
         if follow:
             raise
@@ -56,9 +50,7 @@ def report_skipped(skipped: list[str]) -> None:
 
 
 def _follow(session: DiagnosticClient, choice: EntryFilter, answer: Mapping[str, Any]) -> Iterator[Entry]:
-    """Yield new entries. A node is followed by its cursor, or by time if it is of an earlier version or has not
-    replied.
-    """
+    """Yield new entries. A node is followed by its cursor, or by time if it has not replied yet."""
     oldest = answer["entries"][0]["time"] if answer["entries"] else ""
     after: dict[str, str] = dict.fromkeys(answer["hosts"], oldest)
     cursors: dict[str, str] = {}

@@ -19,6 +19,7 @@ def healthy_status(name, hosts, groups):
         "version": 1,
         "config_version": 1,
         "waits": "",
+        "votes": {"present": len(hosts), "total": len(hosts), "needed": len(hosts) // 2 + 1, "missing": []},
         "health": "ok",
         "problems": [],
         "maintenance": [],

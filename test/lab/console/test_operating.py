@@ -172,7 +172,7 @@ def test_a_group_administrator_sees_that_group_and_no_verdict_on_a_drain(browser
     assert denied == {"drain-status"}
 
 
-def test_an_earlier_coordinator_still_has_a_group_page_and_never_a_safe_node(window, annex):
+def test_refused_queries_still_leave_a_group_page_and_never_a_safe_node(window, annex):
     moved = {name: {"owner": "n2", "failures": [{"node": "n1", "reason": "status 1"}]} for name in ON_N1}
     annex.show(with_groups(moved, maintenance=[DRAIN]))
     window.go("cluster/annex/groups/app00")

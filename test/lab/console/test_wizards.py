@@ -296,10 +296,10 @@ def test_a_node_that_falls_silent_asks_for_another_review(window, shop):
     expect(window.dialog).to_have_count(0)
 
 
-def test_a_cluster_of_an_earlier_version_takes_typed_names(window, shop):
+def test_a_cluster_without_an_inventory_takes_typed_names(window, shop):
     del shop.answers["inventory"]
     begin(window, "A file server")
-    expect(window.main).to_contain_text("This cluster runs an earlier version")
+    expect(window.main).to_contain_text("The nodes could not be asked what they have.")
     window.field("Directory to share").fill("/tank/files")
     window.field("Pool name").fill("tank")
     proceed(window, "Network", inspects=True)

@@ -131,12 +131,13 @@ def test_restore_revives_no_token_of_an_earlier_releases_backup(tokens, gathered
     assert str(tokens) not in [file.path for file in plan.files] and len(plan.warnings) == 1
 
 
-def test_release_that_knows_no_console_tokens_accepts_a_backup_with_them(tokens, gathered, tmp_path, monkeypatch):
-    released_fields = {
-        name: value for name, value in json.loads(contents.to_json(gathered)).items() if hasattr(gathered, name)
-    }
-    monkeypatch.setattr(included_files, "CONSOLE_STATE", ())
-    assert reopen(tmp_path, envelope.seal(json.dumps(released_fields), "pässe")).key
+def test_stored_backup_with_separate_console_records_opens(tokens, gathered):
+    stored = json.loads(contents.to_json(gathered))
+    files = stored["host_files"]
+    stored["console_state"] = [file for file in files if file["kind"] == contents.CONSOLE_RECORDS]
+    stored["host_files"] = [file for file in files if file["kind"] != contents.CONSOLE_RECORDS]
+    assert stored["console_state"]
+    assert set(contents.from_json(json.dumps(stored), "backup").host_files) == set(gathered.host_files)
 
 
 def test_another_library_opens_the_file_by_its_documented_format():

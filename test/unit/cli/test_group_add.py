@@ -17,8 +17,8 @@ from unit.console.builder.test_several_zones import site
 SOURCE = f"# our shop\n{BASE}"
 READY = {"checked": True, "errors": [], "warnings": []}
 DOWN = {"checked": False, "errors": [], "warnings": ["not checked: it is not up"]}
-#: A node of 0.3.0 sends no `findings`.
-OLDER_UNFIT = {**READY, "warnings": ["group web: no link"], "lacks": {"web": ["no link"]}, "unfit": ["web"]}
+NO_LINK = Finding("link-down", "ip", "error", "no link")._asdict()
+UNFIT = {**READY, "lacks": {"web": ["no link"]}, "unfit": ["web"], "findings": {"web": [NO_LINK]}}
 NO_EDIT = {"node": "n2", "digest": "", "lines": [], "warnings": [], "changed": False}
 EDIT = {**NO_EDIT, "digest": "d1", "lines": ["+set hostid=1"], "changed": True}
 NOT_ADOPTABLE = {**READY, "findings": {"web": [Finding("active-here", "data", "error", "imported")._asdict()]}}
@@ -81,9 +81,9 @@ def test_a_wrong_or_taken_name_is_refused(cluster, add, name, options):
     "checks, status",
     [
         ({"n3": DOWN}, 0),
-        ({"n1": OLDER_UNFIT, "n3": DOWN}, 1),
+        ({"n1": UNFIT, "n3": DOWN}, 1),
         ({"n2": DOWN}, 1),
-        ({"n2": OLDER_UNFIT}, 1),
+        ({"n2": UNFIT}, 1),
         ({"n2": NOT_ADOPTABLE}, 1),
     ],
 )
@@ -143,8 +143,8 @@ def test_a_failed_verification_keeps_the_group(cluster, add):
     assert (code, json.loads(out)["changed"], len(changes(cluster))) == (1, True, 1)
 
 
-def test_a_coordinator_without_an_inventory_changes_nothing(cluster, add):
-    cluster.answers["inventory"] = {"ok": False, "error": "unknown op 'inventory'"}
+def test_a_refused_inventory_changes_nothing(cluster, add):
+    cluster.answers["inventory"] = {"ok": False, "code": "denied", "error": "ann may not list the inventory"}
     assert (add("--yes")[0], changes(cluster)) == (1, [])
 
 

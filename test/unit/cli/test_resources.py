@@ -32,7 +32,7 @@ def shop(play, monkeypatch):  # noqa: F811
 def test_only_the_named_groups_are_shown(coordinator, sundog, words):  # noqa: F811
     mail = group(cause={"code": "none"})
     coordinator.status = status(web=group(), web2=group(), mail=mail)
-    coordinator.answers["resources"] = {"ok": False, "code": "unknown-op", "error": "unknown op 'resources'"}
+    coordinator.answers["resources"] = {"ok": True, "resources": [], "unreached": {}}
     code, out, _ = sundog(*words, "web*")
     assert code == 0 and "web2" in out
     assert not [line for line in out.splitlines() if line.startswith("mail")]
@@ -45,18 +45,9 @@ def test_only_the_named_groups_are_shown(coordinator, sundog, words):  # noqa: F
 
 def test_a_node_that_runs_only_other_groups_does_not_look_empty(coordinator, sundog):  # noqa: F811
     coordinator.status = status(web=group(owner="n1"), mail=group(owner="n2"))
-    coordinator.answers["resources"] = {"ok": False, "code": "unknown-op", "error": "unknown op 'resources'"}
+    coordinator.answers["resources"] = {"ok": True, "resources": [], "unreached": {}}
     lines = [line.split() for line in sundog("status", "web")[1].splitlines() if "mail" in line]
     assert [(words[0].rstrip("*"), words[-1]) for words in lines] == [("n2", "mail")]
-
-
-@pytest.mark.parametrize("words", [("list",), ("restart", "ip")], ids=" ".join)
-def test_an_earlier_coordinator_is_named_as_the_cause(coordinator, sundog, words):  # noqa: F811
-    coordinator.answers = dict.fromkeys(
-        ("resources", "resource-restart"), {"ok": False, "code": "unknown-op", "error": "unknown op 'x'"}
-    )
-    code, _, err = sundog("resource", *words)
-    assert code == 1 and "earlier version" in err
 
 
 def test_the_administrator_of_a_group_sees_and_restarts_only_its_resources():

@@ -109,5 +109,5 @@ def test_preflight_warns_for_the_groups_that_it_checks(monitor, coordinator, sun
 
 
 def test_refused_monitor_query_does_not_block_a_move(monitor, coordinator, sundog):  # noqa: F811
-    coordinator.answers["monitors"] = {"ok": False, "error": "unknown op 'monitors'"}
+    coordinator.answers["monitors"] = {"ok": False, "code": "denied", "error": "ann may not list the monitors"}
     assert sundog("group", "move", "web", "--no-wait") == (0, "move accepted\n", "")

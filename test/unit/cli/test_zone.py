@@ -10,7 +10,7 @@ from sundog.control import client
 from sundog.control.rights import Rights, filter_status
 from unit.cli.parts.zone_states import CASES, describe_group, describe_service
 from unit.cli.test_commands import coordinator, sundog  # noqa: F401  (fixtures)
-from unit.cli.test_group_add import DOWN, EDIT, OLDER_UNFIT, add, changes, cluster  # noqa: F401  (fixtures)
+from unit.cli.test_group_add import DOWN, EDIT, UNFIT, add, changes, cluster  # noqa: F401  (fixtures)
 from unit.control.test_rights import STOP, hosting, is_allowed, shop  # noqa: F401  (fixtures)
 from unit.coordinator import group, status
 
@@ -267,7 +267,7 @@ def test_add_names_a_new_group_after_the_pool_and_later_adopts_an_edit(cluster, 
         ("zone add --standby n3 --yes", None, 0, True),
         ("zone add --standby n3 --dry-run", None, 0, False),
         ("zone add --standby n3", None, 1, False),
-        ("zone add --standby n3 --yes", OLDER_UNFIT, 1, False),
+        ("zone add --standby n3 --yes", UNFIT, 1, False),
         ("zone add --standby n9 --yes", None, 1, False),
         ("zone add --standby n1 --yes", None, 0, False),
     ],

@@ -1,4 +1,4 @@
-"""The current page and those of earlier releases each get the translations that they need."""
+"""The page gets the translations that it needs."""
 
 import json
 

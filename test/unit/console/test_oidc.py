@@ -257,15 +257,15 @@ def test_rights_in_another_cluster_open_no_session(console, map_groups):
     assert log_in_as_member(console, "annex-admins").get("/api/v1/session").status == 401
 
 
-def test_a_coordinator_that_ignores_the_stated_rights_grants_none(console, map_groups, monkeypatch):
-    async def as_earlier_release(request, within_s, ask=console.console.feeds["shop"].ask):
+def test_a_request_without_the_stated_rights_has_none(console, map_groups, monkeypatch):
+    async def without_stated_rights(request, within_s, ask=console.console.feeds["shop"].ask):
         return await ask({key: value for key, value in request.items() if "person" not in key}, within_s)
 
     map_groups(groups={}, rights=GRANTS)
     browser = log_in_as_member(console, "admins", email="root")
-    monkeypatch.setattr(console.console.feeds["shop"], "ask", as_earlier_release)
+    monkeypatch.setattr(console.console.feeds["shop"], "ask", without_stated_rights)
     refused = browser.ask("request", request="move", group="web")
-    assert refused.status == 403 and "earlier version" in refused.json["remedy"]
+    assert refused.status == 403 and "oidc.rights" in refused.json["remedy"]
 
 
 def test_a_persons_token_is_short_lived_and_follows_the_groups_of_the_last_login(console, map_groups):

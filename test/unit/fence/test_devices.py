@@ -196,7 +196,7 @@ def test_agent_gets_its_secrets_and_its_timeout(password: str, tmp_path: Path, m
 
 @pytest.mark.parametrize("agent", [Agent("fence_crosslink"), Agent("fence_azure_arm", (("network-fencing", "1"),))])
 def test_unreliable_agent_is_not_run(agent: Agent, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """An earlier version accepted the agent, so it may still be in a cluster's configuration."""
+    """An earlier version accepted the agent, so it may still be in a stored configuration."""
     tool = FakeTool(2, "Status: OFF\n")
     device = agent_with(tmp_path, monkeypatch, tool, agent)
     for call in (device.ready, lambda: switch_off(device), lambda: read_power_state(device)):

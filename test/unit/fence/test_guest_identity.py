@@ -31,9 +31,7 @@ def test_only_a_known_and_unique_uuid_matches(guest, own, other, result):
     assert compare_guest("n1", guest, {"n1": own, "n2": other}).result == result
 
 
-def test_the_report_of_an_earlier_version_has_no_uuid():
+def test_a_report_carries_the_uuid_and_the_refused_accounts():
     report = NodeReport(system_uuid=ONE, refused_accounts=("a",))
     plain = json.loads(json.dumps(report._asdict()))
     assert read_report(plain) == report
-    del plain["system_uuid"], plain["refused_accounts"]
-    assert read_report(plain) == NodeReport()

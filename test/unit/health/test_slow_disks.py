@@ -153,9 +153,7 @@ def test_a_disk_that_has_failed_is_not_slow_too(failure, count):
     assert len(find_problems({"n1": SlowDisk(0.3, 0)}, [Problem(*failure, "", "")])) == count
 
 
-def test_a_report_carries_the_findings_and_that_of_an_earlier_release_has_none():
+def test_a_report_carries_the_findings():
     report = NodeReport(slow_disks={"disk1": SlowDisk(0.3, 20)})
-    plain = json.loads(json.dumps(write_report(report._replace(verdicts={})), default=dict))
+    plain = json.loads(json.dumps(write_report(report), default=dict))
     assert read_report(plain).slow_disks == report.slow_disks
-    del plain["slow_disks"]
-    assert read_report(plain).slow_disks == {}

@@ -56,9 +56,10 @@ def test_only_a_choice_ends_the_risk(policy, text, guests, is_at_risk):
     assert codes == ["vm-unfenced"] * (is_at_risk and policy not in ("wait", "accept"))
 
 
-def test_report_of_an_earlier_release_is_read():
-    plain = NodeReport()._asdict()
-    del plain["hypervisor"], plain["system_uuid"]
+def test_report_of_the_previous_release_is_read():
+    """0.7.0 reports no awaited devices, and null for the verdicts if it could not build its report."""
+    plain = {**NodeReport()._asdict(), "verdicts": None}
+    del plain["awaited_devices"]
     assert read_report(plain) == NodeReport()
 
 
@@ -128,7 +129,7 @@ def test_guest_waits_although_a_node_without_a_vote_has_never_started(tmp_path):
 
 
 @pytest.mark.slow
-def test_risk_is_reported_while_an_earlier_version_holds_back_the_format(tmp_path, monkeypatch):
+def test_risk_is_reported_while_the_previous_release_holds_back_the_format(tmp_path, monkeypatch):
     monkeypatch.setattr(formats, "SHOWN", {**formats.SHOWN, "/format": str(formats.EIGHTH)})
 
     async def scene(cluster):

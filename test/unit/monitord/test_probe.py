@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from sundog import fmris
 from sundog.errors import SundogError
 from sundog.kinds import Condition, State
 from sundog.monitord import hang_inspection
@@ -39,7 +40,8 @@ class Commands:
 
 
 def order(type_name: str = "zpool", how: str = PROBE, within_s: float = 30.0, **params: str) -> CheckOrder:
-    return CheckOrder("web", "it", CheckSpec(type_name, params, 10.0, within_s, ()), how, 0.0, 0.0, True)
+    spec = CheckSpec(type_name, params, 10.0, within_s, (), unit=fmris.resource_fmri(type_name, "web", "it", fmris.DOT))
+    return CheckOrder("web", "it", spec, how, 0.0, 0.0, True)
 
 
 def test_identical_commands_in_a_round_run_once() -> None:

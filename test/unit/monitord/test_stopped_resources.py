@@ -8,6 +8,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from sundog import fmris
 from sundog.monitord import hang_inspection, probe
 from sundog.monitord.check_order import CheckOrder, CheckSpec
 from sundog.monitord.command_cache import CommandCache
@@ -50,7 +51,8 @@ def server(monkeypatch):
 
 
 def check(kind, at=0.0, **params):
-    spec = CheckSpec("exec", {"start": "/opt/run &", **params}, 0.1, 30.0, ())
+    unit = fmris.resource_fmri("exec", "web", "db", fmris.DOT)
+    spec = CheckSpec("exec", {"start": "/opt/run &", **params}, 0.1, 30.0, (), unit=unit)
     return probe.run_check(CommandCache(), CheckOrder("web", "db", spec, kind, 0.0, at, False)).result
 
 

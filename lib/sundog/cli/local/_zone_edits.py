@@ -5,10 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from sundog.cli.parts import config_change, dialogue
-from sundog.cli.parts.cause_codes import is_unknown_operation
 from sundog.cli.parts.command_context import Failed, Session
 from sundog.control.audit_user_name import current_user_label
-from sundog.control.client import APPLY_TIMEOUT_S, Refused
+from sundog.control.client import APPLY_TIMEOUT_S
 from sundog.messages import join, msg
 
 
@@ -20,13 +19,7 @@ def resolve_edits(
     edits = session.facts.setdefault("edits", [])
     for zone in zones:
         request = {"group": group, "zone": zone, "discard": discard, "by": current_user_label(), "comment": comment}
-        try:
-            edit = session.ask(APPLY_TIMEOUT_S, op="zone-edit", **request, node=node, dry_run=True)
-        except Refused as refused:
-            if node or discard or not is_unknown_operation(refused):
-                raise
-            session.warn(msg("warning: changes with zonecfg are adopted only after the upgrade of all nodes"))
-            break
+        edit = session.ask(APPLY_TIMEOUT_S, op="zone-edit", **request, node=node, dry_run=True)
         if edit["digest"]:
             edits.append({"zone": zone, "node": edit["node"], "lines": edit["lines"], "warnings": edit["warnings"]})
             session.report(join("\n", edit["lines"]))

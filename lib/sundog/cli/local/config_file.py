@@ -23,7 +23,7 @@ def path() -> str:
 
 
 def load_from_disk() -> Cluster:
-    """Load this node's cluster.yaml, which an earlier version may have accepted. Raises ConfigError."""
+    """Load this node's cluster.yaml, which an earlier version may have stored. Raises ConfigError."""
     return require_valid(examine_text(read_text_file(Path(path())), path(), in_force=True))
 
 

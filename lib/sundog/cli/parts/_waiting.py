@@ -59,7 +59,7 @@ def find_missing_node(status: ClusterStatus, node: str) -> str:
     if entry["state"] != "up":
         return msg("{node} is {state}", node=node, state=word(entry["state"]))
     # Any frame makes a node count as up, even before it has joined.
-    if "manager" in status or "reports" not in status:  # an earlier coordinator hides them from a group's user
+    if "manager" in status:
         return ""
     age_s = status["reports"][node]["age_s"] if node in status["reports"] else None
     if age_s is None or age_s > entry["since_s"]:

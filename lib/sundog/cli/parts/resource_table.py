@@ -2,13 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
-from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any
+from collections.abc import Collection, Sequence
+from typing import TYPE_CHECKING
 
-from sundog.cli.parts.cause_codes import is_unknown_operation
-from sundog.cli.parts.command_context import Failed, Session
-from sundog.control.client import REPLY_TIMEOUT_S, Refused, typed_by_operation
+from sundog.cli.parts.command_context import Session
 from sundog.messages import join, msg
 from sundog.terminal import formatting
 from sundog.terminal._resource_states import FAILED, label_row
@@ -20,34 +17,9 @@ if TYPE_CHECKING:
 COLUMNS = ("RESOURCE", "TYPE", "STATE", "NODE", "HEALTH")
 
 
-@typed_by_operation
-def send_request(session: Session, instead: str, wait_s: float = 0, **request: Any) -> Any:
-    """Send an operation on resources. Raises Failed if the coordinator's version does not have it.
-
-    `instead` is a command that works with an earlier version. `wait_s` is how long the operation itself waits.
-    """
-    if wait_s:
-        request["wait_s"] = wait_s
-    with explain_older_coordinator(instead):
-        return session.ask(wait_s + REPLY_TIMEOUT_S, **request)
-
-
-@contextmanager
-def explain_older_coordinator(instead: str) -> Iterator[None]:
-    try:
-        yield
-    except Refused as refused:
-        if not is_unknown_operation(refused):
-            raise
-        raise Failed(
-            msg("the coordinator on this host is of an earlier version of Sundog, which does not support this command"),
-            msg("upgrade this host, or run '{command}'", command=instead),
-        ) from refused
-
-
 def fetch_resources(session: Session, groups: Sequence[str], hidden: Collection[str] = ()) -> ResourcesReply:
     """Return the resources of these groups, or of all groups if none is named. `hidden` has those to leave out."""
-    answer = send_request(session, "sundog status", op="resources", group=groups[0] if len(groups) == 1 else "")
+    answer = session.control.ask(op="resources", group=groups[0] if len(groups) == 1 else "")
     wanted = set(groups)
     rows = [row for row in answer["resources"] if not wanted or row["group"] in wanted]
     return {**answer, "resources": [row for row in rows if f"{row['group']}.{row['resource']}" not in hidden]}

@@ -132,7 +132,7 @@ def _stop(control: Control, group: str, order: Sequence[str], wait_s: int) -> No
 def _start(control: Control, states: ClusterStates, group: str, order: Sequence[str], wait_s: int) -> None:
     for name in order:
         _request(control, "start", group, name, max(wait_s, 1))
-        if states.is_frozen(f"{group}.{name}"):  # earlier versions suspended what they stopped
+        if states.is_frozen(f"{group}.{name}"):  # the ledger may still hold the suspension of an old stop
             control.ask(op="freeze", request="resume", group=group, name=name, by=current_user_label())
     write_lines([SUCCEEDED])
 

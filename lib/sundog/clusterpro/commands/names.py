@@ -5,7 +5,7 @@ from typing import Any
 
 from sundog.clusterpro.object_kinds import label_kind
 from sundog.control.client import Control, Refused
-from sundog.control.operation_table import UNKNOWN_OP, UNSUPPORTED
+from sundog.control.operation_table import UNSUPPORTED
 from sundog.errors import SundogError
 from sundog.messages import msg
 
@@ -26,12 +26,7 @@ class NameTable:
                     msg("use 'sundog status' and 'sundog group'"),
                     code=UNSUPPORTED,
                 ) from None
-            if refused.code not in (UNKNOWN_OP, "refused"):
-                raise
-            raise SundogError(
-                msg("the coordinator does not support the clp commands: {what}", what=refused.what),
-                msg("after an upgrade, wait until it has restarted"),
-            ) from None
+            raise
         self.cluster: str = reply["cluster"]
         self.node: str = reply["node"]
         self.servers: Sequence[Named] = reply["servers"]

@@ -52,7 +52,7 @@ def check_draft(draft: Draft, in_force: bool = False) -> dict[str, Any]:
 
 
 def find_tolerated_error(draft: Draft) -> dict[str, Any] | None:
-    """Return an error of `sundog check` that a coordinator would accept because earlier versions did, or None."""
+    """Return an error of `sundog check` that a coordinator tolerates in a stored configuration, or None."""
     errors = [problem for problem in check_draft(draft)["problems"] if problem["severity"] == "error"]
     return errors[0] if errors and check_draft(draft, in_force=True)["usable"] else None
 

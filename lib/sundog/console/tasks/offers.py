@@ -105,7 +105,7 @@ def _propose_restore(session: ProcedureSession, group: str, name: str, node: str
 def _propose_restart(session: ProcedureSession, group: str, resource: str, accept_outage: bool = False) -> Proposal:
     group_wait.require_group(session.control.status(), group)
     outage = None
-    with suppress(Refused):  # an earlier version has no preview, and the restart itself reports any other refusal
+    with suppress(Refused):  # the restart itself reports a refusal
         outage = session.ask(_STEP_TIMEOUT_S, op="preview-restart", group=group, resource=resource)["outage"]
     if resource:
         proposal = Proposal(_present(), lambda run: resource_restart.carry_out(run, group, resource, _STEP_TIMEOUT_S))

@@ -46,7 +46,7 @@ class AllowReply(ChangedReply):
 
     user: Annotated[str, "The user."]
     hosts: Annotated[dict[str, NodeRights], "The rights by node."]
-    zones: NotRequired[Annotated[list[str], "The request's `zones`. An earlier version ignores them, and omits this."]]
+    zones: Annotated[list[str], "The request's `zones`."]
 
 
 class SecretRow(TypedDict):

@@ -17,7 +17,7 @@ class ErrorReply(TypedDict):
     ok: Annotated[Literal[False], "Always false."]
     error: Annotated[str, "The problem, for people."]
     remedy: Annotated[str, "The next step; may be empty."]
-    code: NotRequired[Annotated[str, "The error code, for programs. Only an earlier release omits it."]]
+    code: Annotated[str, "The error code, for programs."]
     fields: NotRequired[Annotated[Plain, "Data that belongs to the code."]]
     denied: NotRequired[Annotated[bool, "True if the caller does not have the right."]]
     withheld: NotRequired[Annotated[bool, "True if a permit is withheld, and the SMF instance must stay disabled."]]

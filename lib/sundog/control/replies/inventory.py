@@ -60,7 +60,7 @@ class HostInventory(TypedDict):
 class MissingInventory(TypedDict):
     """Why a node has reported nothing."""
 
-    code: Annotated[str, "`unreachable`, `older-version` or `failed`."]
+    code: Annotated[str, "`unreachable` or `failed`."]
     error: Annotated[str, "The reason, as a sentence."]
 
 

@@ -119,10 +119,6 @@ class GroupCheckSpecs(TypedDict):
     again: NotRequired[
         Annotated[dict[str, int], "After a restart by SMF: the `run` of each resource or monitor concerned."]
     ]
-    previous_run: NotRequired[
-        Annotated[int, "Only 0.4.0 and earlier, after a retry: the `first_run`, or else the `run`, before it."]
-    ]
-    continued: NotRequired[Annotated[list[str], "With `previous_run`: the checks that keep their state."]]
     resources: Annotated[dict[str, ResourceCheckSpec], "The checks by resource."]
     monitors: NotRequired[
         Annotated[dict[str, MonitorCheckSpec], "The checks by monitor; absent if the group has none."]

@@ -79,4 +79,4 @@ class NodeUsage(TypedDict):
 class NodeUsageReply(Reply):
     """The usage of the hosts."""
 
-    usage: Annotated[dict[str, NodeUsage], "By node. A node is absent if it is down, slow or of an earlier release."]
+    usage: Annotated[dict[str, NodeUsage], "By node. A node is absent if it is down or slow."]

@@ -156,7 +156,7 @@ class ProblemExtras(TypedDict):
     """Fields that only some problems have."""
 
     count: NotRequired[Annotated[int, "The number of kept datasets, or under Pacemaker the fail count."]]
-    id: NotRequired[Annotated[str, "The problem's ID. Releases before 0.4.0 lack it and the next two fields."]]
+    id: NotRequired[Annotated[str, "The problem's ID."]]
     caused_by: NotRequired[Annotated[str | None, "The `id` of its root cause; null for a root cause."]]
     next_step: NotRequired[Annotated[dict[str, str] | None, "For a root cause: an `action` with its fields."]]
     commands: NotRequired[Annotated[list[ProblemCommand], "For a root cause: the commands of its remedy, in order."]]

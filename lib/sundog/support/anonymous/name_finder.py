@@ -26,8 +26,8 @@ _CONFIGURATION_KEYS = {
 }
 #: The arguments of a message that name a person.
 _USER_ARGUMENTS = ("user", "other_user", "by")
-#: Entries of earlier releases have no arguments. These patterns find people, and what they typed, in the wording of
-#: those releases. `by` may have parentheses of its own.
+#: Stored entries of earlier releases have no arguments. These patterns find people, and what they typed, in the
+#: wording of those releases. `by` may have parentheses of its own.
 _IN_ANY_TEXT = (
     r"^(?P<by>.{1,400}?) (?:asks: |may not |has forced quorum|has written a backup|accepts the loss)",
     r" asks: (?:give|take from) (?P<by>\S+)",
@@ -140,7 +140,7 @@ def _in_argument(name: str, value: str) -> FoundNames:
     elif name == "host":
         yield from _host(value)
     elif not isinstance(value, Message):
-        yield from _in_sentence(value, "")  # it may have come from a node of an earlier release
+        yield from _in_sentence(value, "")  # a stored text may lack its message ID
 
 
 def _in_sentence(sentence: str, code: str) -> FoundNames:

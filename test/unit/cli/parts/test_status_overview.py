@@ -64,6 +64,6 @@ def test_many_links_are_counted_to_leave_room_for_the_groups():
 
 def test_version_of_each_node_is_shown():
     told = status()
-    for name, version in (("n1", "0.2.0"), ("n2", "0.2.0"), ("n3", None)):
+    for name, version in (("n1", "0.7.0"), ("n2", "0.7.0"), ("n3", None)):
         told["nodes"][name] = {**told["nodes"][name], "version": version}
-    assert "version 0.2.0 on n1, n2; unknown on n3" in render_overview(told, TerminalSize())
+    assert "version 0.7.0 on n1, n2; unknown on n3" in render_overview(told, TerminalSize())

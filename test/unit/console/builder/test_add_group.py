@@ -152,15 +152,15 @@ def test_only_nodes_that_are_known_to_see_the_pool_are_proposed():
     assert plan({**DATABASE, "pool": "(other)", "pool_name": "elsewhere"}, inventory)["files"]
 
 
-def test_a_cluster_of_an_earlier_version_takes_typed_names_but_no_pick_on_trust():
-    older = {"ok": False, "code": "unknown-op", "error": "unknown op 'inventory'"}
+def test_a_cluster_without_an_inventory_takes_typed_names_but_no_pick_on_trust():
+    refused = {"ok": False, "code": "denied", "error": "ann may not list the inventory"}
     typed = {"kind": "zone", "zone_name": "web1", "zone_path": "/shop/web1", "pool_name": "shop", "address": "10.0.0.9"}
-    result = plan(typed, older)
-    assert result["offers"]["gaps"][0]["code"] == "older-cluster"
+    result = plan(typed, refused)
+    assert result["offers"]["gaps"][0]["code"] == "no-inventory"
     assert "set zonepath=/shop/web1\n" in result["files"]["zones/web1.cfg"]
-    assert found(plan({**typed, "zone_path": "/a; set autoboot=true"}, older)) == [("zone_path", "not-a-path")]
-    assert found(plan({**typed, "zone_source": "pasted", "zone_config": "hello"}, older)) == [("zone_config", None)]
-    assert found(plan({**typed, "pool": "shop"}, older)) == [("pool", "pool-gone")]
+    assert found(plan({**typed, "zone_path": "/a; set autoboot=true"}, refused)) == [("zone_path", "not-a-path")]
+    assert found(plan({**typed, "zone_source": "pasted", "zone_config": "hello"}, refused)) == [("zone_config", None)]
+    assert found(plan({**typed, "pool": "shop"}, refused)) == [("pool", "pool-gone")]
 
 
 def test_a_halted_zone_that_boots_with_its_host_is_refused():

@@ -9,7 +9,6 @@ from sundog.config.fields import ROOT_POOL
 from sundog.config.model import Cluster
 from sundog.config.sections.single_mode import SINGLE
 from sundog.console.builder.wizards import zone_storage
-from sundog.control.operation_table import UNKNOWN_OP
 from sundog.control.replies.inventory import HostInventory, HostPool, HostZone
 from sundog.platforms import SOLARIS
 from sundog.resource.parts._zone import zone_file
@@ -134,8 +133,7 @@ def build_offers(
 
 def _list_gaps(reply: Mapping[str, Any], inventories: Inventories) -> list[dict[str, str]]:
     if not reply["ok"]:
-        is_older = reply.get("code") == UNKNOWN_OP
-        return [{"node": "", "code": "older-cluster" if is_older else "no-inventory", "error": reply["error"]}]
+        return [{"node": "", "code": "no-inventory", "error": reply["error"]}]
     return [
         *({"node": node, **reason} for node, reason in reply.get("missing", {}).items()),
         *(

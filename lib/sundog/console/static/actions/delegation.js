@@ -3,11 +3,10 @@ import { callOperation } from "../base/api.js";
 import { t, translate } from "../base/language.js";
 import { openDialog } from "./dialog.js";
 
-/** The operation succeeds even if some nodes have failed, and an earlier version ignores the zone. */
+/** The operation succeeds even if some nodes have failed. */
 async function changeRight(cluster, user, zone, remove) {
   const answer = await callOperation(cluster.name, "allow", { user, zones: [zone], remove });
   if (!answer.ok) return answer;
-  if (!answer.zones) return { ok: false, error: t("This node runs an earlier version, which cannot delegate a zone.") };
   const errors = Object.entries(answer.hosts).filter(([, { error }]) => error)
     .map(([node, { error }]) => `${node}: ${translate(error)}`);
   if (errors.length) {

@@ -25,7 +25,7 @@ function queryDrain(cluster, node, consent = {}) {
 const drainOutages = (cluster, node) =>
   (queryDrain(cluster, node)?.previews ?? []).filter((item) => item.needs_consent).map((item) => item.refusal);
 
-/** Lists every group of the node, those that cannot move first. A coordinator of an earlier release has no preview. */
+/** Lists every group of the node, those that cannot move first. Another cluster manager has no preview. */
 function drainPreview(cluster, node, values) {
   const names = groupsOn(cluster.status, node);
   if (!names.length) return h("p", t("No groups"));

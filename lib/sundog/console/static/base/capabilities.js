@@ -10,7 +10,7 @@ const MANAGER_NAMES = { pacemaker: "Pacemaker" };
 /** Returns the name of the cluster manager that takes the decisions, or "" if that is Sundog. */
 export const managerOf = ({ manager }) => manager ? MANAGER_NAMES[manager.name] ?? manager.name : "";
 
-/** Returns the name of the program that starts and stops the resources. An earlier release reports no `platform`. */
+/** Returns the name of the program that starts and stops the resources. */
 export const serviceManagerOf = (status) => managerOf(status) || (status.platform === "linux" ? "systemd" : "SMF");
 
 export function describeKind(status) {

@@ -8,7 +8,7 @@ import { toneOf } from "./widgets.js";
 const ORDER = ["critical", "unknown", "degraded", "stopped", "healthy"];
 const TONES = ["bad", "warn", "busy", "held", "idle", "good"];
 const SEVERITY_TONES = { critical: "bad", warning: "warn", unknown: "idle" };
-/** The problems that replace the state of their group, under Pacemaker and in earlier releases. */
+/** The problems that replace the state of their group under Pacemaker. */
 const GROUP_LABELS = {
   "group-owner-down": "down",
   "group-down": "down",
@@ -61,7 +61,7 @@ export function groupState(status, name) {
   return service.state === "failed" ? "down" : "offline";
 }
 
-/** Returns the label of a group under Pacemaker, or in the status of an earlier release. */
+/** Returns the label of a group whose status has no `service`, as under Pacemaker. */
 function labelWithoutService(status, name) {
   const group = status.groups[name];
   const stateLabel = labelsFromProblems(status).get(name);
@@ -88,7 +88,7 @@ export function nodeState(status, name) {
   return isDrainComplete(status, drain) ? "drained" : "draining";
 }
 
-/** `groups_left` also counts the groups that this user cannot see. Earlier versions do not report it. */
+/** `groups_left` also counts the groups that this user cannot see. */
 export function isDrainComplete(status, drain) {
   return !drain.groups_left && !groupsOn(status, drain.scope.node).length;
 }

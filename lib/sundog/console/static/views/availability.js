@@ -134,9 +134,7 @@ function groupFigures({ groups, until, skipped }, name, application) {
   ];
 }
 
-/** A coordinator of an earlier version does not know the operation, and sends no `health` with its status. */
 function withFigures(cluster, show, options) {
-  if (!cluster.status.health) return empty(t("The cluster runs an earlier version, which has no such figures."));
   return renderReply(query(cluster, "availability", {}, options), show);
 }
 

@@ -70,11 +70,7 @@ function verdict(cluster, node, answer, rows) {
   const unknown = t("It is not known whether {node} is safe to switch off.", { node });
   if (!cluster.reachable || !isCurrent()) return note("warn", unknown);
   if (!answer) return loading();
-  if (!answer.ok) {
-    const isOlder = answer.code === "unknown-op" || !cluster.status.health;
-    const why = isOlder ? t("This coordinator runs an earlier version of Sundog.") : translate(answer.error);
-    return note("warn", unknown, h("p", why));
-  }
+  if (!answer.ok) return note("warn", unknown, h("p", translate(answer.error)));
   const left = rows.filter(({ step }) => step !== "done");
   if (answer.safe_to_switch_off && !left.length) {
     // A node may have fallen silent since the reply.

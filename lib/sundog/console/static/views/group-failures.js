@@ -14,7 +14,7 @@ import { incidentTable } from "./incidents.js";
 const MAX_EVENTS = 8;
 const MAX_INCIDENTS = 3;
 
-/** Returns {logs, missing}, which are empty while the group is well, and with a coordinator of an earlier release. */
+/** Returns {logs, missing}, which are empty while the group is well, and if the request is refused. */
 export function methodLogs(cluster, name) {
   const group = cluster.status.groups[name];
   const isTroubled = group.failures.length > 0 || (ownerOf(group) && groupState(cluster.status, name) !== "online");
@@ -46,7 +46,7 @@ export function historyCards(cluster, name) {
   const incidents = query(cluster, "incidents", { group: name, lines: MAX_INCIDENTS }, options);
   const events = query(cluster, "journal", { groups: name, lines: MAX_EVENTS, advice: true }, options);
   const allEvents = h("a", { href: `${link(cluster, "events")}?groups=${encodeURIComponent(name)}` }, t("All events"));
-  // A coordinator of an earlier release shows no incidents to the administrator of single groups.
+  // A coordinator of 0.7.0 shows no incidents to the administrator of a zone.
   const showsIncidents = isSupported(cluster, "incidents") && (hasRight(cluster, "read") || incidents?.ok);
   return [
     showsIncidents && card(t("Latest incidents"), null,

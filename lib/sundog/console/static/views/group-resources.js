@@ -56,7 +56,7 @@ export function resourceCard(cluster, name, failed) {
   const resources = listResources(cluster, name, failed);
   const instances = query(cluster, "instances", { group: name })?.instances ?? {};
   const heads = [t("Resource"), t("State"), t("Type"), t("Settings"), t("Starts after"), t("Actions")];
-  // Until the list arrives, only a zone is known to be something that can stop alone. An earlier version does not say.
+  // Until the list arrives, only a zone is known to be something that can stop alone. Pacemaker's agent does not say.
   const canStop = (item) => item.can_stop ?? Boolean(item.type || zoneOf(group, item.resource));
   const buttons = (item) => [
     resourceButtons(cluster, name, item.resource, item.settings?.zone, canStop(item)),

@@ -102,9 +102,6 @@ function foldAlike(causes) {
 /** Returns the note that replaces an empty list of problems. */
 function withoutProblems(cluster) {
   if (!cluster.reachable || !isCurrent() || cluster.health === "ok") return null;
-  if (!cluster.status.health) {
-    return t("This coordinator runs an earlier version of Sundog, which does not report health.");
-  }
   return t("The cluster has problems that do not concern your groups.");
 }
 

@@ -26,13 +26,13 @@ export function votersOf(cluster, quorum) {
   });
 }
 
-/** Returns {voters, majority}, or nothing if the cluster has no votes or this user may not see them. */
+/** Returns {voters}, or nothing if the cluster has no votes or this user may not see them. */
 export function queryVotes(cluster) {
   const quorum = cluster.status.mode !== "single" && hasRight(cluster, "read") && query(cluster, "quorum")?.quorum;
   if (!quorum) return null;
   const isShown = ({ votes, set_aside: isSetAside }) => votes !== false || isSetAside;
   const voters = votersOf(cluster, quorum).filter(({ name }) => isShown(quorum.holders[name]));
-  return { voters, majority: quorum.majority[0] };
+  return { voters };
 }
 
 export function voterList(voters) {
@@ -43,10 +43,9 @@ export function voterList(voters) {
     h("span.muted", voters.length ? t("Votes: {n}", { n: voters.length }) : t("No votes")), drawn.map(vote));
 }
 
-/** The status of an earlier release has no count. */
-export function voteTally(status, { voters, majority }) {
+export function voteTally(status, { voters }) {
   const answering = voters.filter(({ answers }) => answers).length;
-  const { present, total, needed } = status.votes ?? { present: answering, total: voters.length, needed: majority };
+  const { present, total, needed } = status.votes;
   const counts = { n: present, all: total, needed: needed ?? "–" };
   const toneWithQuorum = answering < voters.length ? "warn" : "good";
   const tone = present >= needed ? toneWithQuorum : "bad";

@@ -67,14 +67,11 @@ function wizardOf(cluster) {
 
 function describeGap({ node, code, error }) {
   const sentences = {
-    "older-cluster": t("This cluster runs an earlier version, which cannot list what its nodes have. Type the names."),
     "no-inventory": t("The nodes could not be asked what they have."),
-    "older-version": t("{node} runs an earlier version, which cannot list what it has.", { node }),
     "unreachable": t("{node} does not reply, so its pools, zones and services are not listed.", { node }),
     "incomplete": t("The list of {node} is incomplete.", { node }),
   };
-  const isExplained = ["older-cluster", "older-version", "unreachable"].includes(code);
-  return h("p", sentences[code] ?? sentences.incomplete, !isExplained && ` (${translate(error)})`);
+  return h("p", sentences[code] ?? sentences.incomplete, code !== "unreachable" && ` (${translate(error)})`);
 }
 
 function inventoryNotice(wizard) {
