@@ -151,7 +151,7 @@ async def _find_survivor(plan: RestorePlan) -> tuple[str, Cluster] | None:
         if answer["ok"] and answer["quorum"]["version"]:
             export = await peers.ask(node, {"op": "export"}, 30.0)
             return node, parse(export["source"], name=install.FILE, types=parameters(), files=export["files"])
-        if not answer["ok"] and (answer.get("older") or not answer.get("unreachable")):
+        if not answer["ok"] and not answer.get("unreachable"):
             raise SundogError(
                 msg("a coordinator runs on {node}, and does not accept this backup's key or request", node=node),
                 msg(
