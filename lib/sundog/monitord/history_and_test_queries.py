@@ -35,6 +35,8 @@ def replayed(
 ) -> Plain:
     """Replay a monitor's stored results for each pair of timeout and tries, and return the failures for each pair."""
     replays = [result_replay.Replay(within_s, tries, retry_every_s, on_timeout) for within_s, tries in settings]
+    # The manual of 0.7.0 shows rows of four columns. Only a monitor with retry settings adds `repeats`.
+    fields = slice(None if retry_every_s else result_replay.ReplayedFailure._fields.index("repeats"))
     count = 0
     first = None
     slowest_s = 0.0
@@ -49,7 +51,7 @@ def replayed(
         "answers": count,
         "first": first,
         "slowest_s": round(slowest_s, 4),
-        "failures": [finished.failures[-MAX_FAILURES:] for finished in replays],
+        "failures": [[failure[fields] for failure in finished.failures[-MAX_FAILURES:]] for finished in replays],
     }
 
 
