@@ -12,8 +12,10 @@ from sundog.errors import ConfigProblem
 from sundog.system.run import CommandResult
 from unit.cli.test_commands import coordinator  # noqa: F401 (fixture)
 from unit.coordinator import RequestHandler, group
+from virtual.shapes import SHAPES
 
 TIMEOUT_S = 0.5
+EXPORT = {"ok": True, "source": SHAPES["three nodes"], "files": {}}
 
 
 class Host:
@@ -122,7 +124,7 @@ def test_failfast_is_restarted_after_the_old_coordinator_has_ended(monkeypatch):
 def test_coordinator_detaches_if_the_new_release_cannot_load_the_configuration(
     host, monkeypatch, capfd, error, is_refused
 ):
-    def load(path, types):
+    def parse(source, **options):
         raise error
 
     def leave():
@@ -133,8 +135,8 @@ def test_coordinator_detaches_if_the_new_release_cannot_load_the_configuration(
     host.status.update(groups={"web": group(), "db": group(owner="n2")})
     if is_refused:
         host.server.answers["maintain"] = {"ok": False, "error": "db is moving"}
-    monkeypatch.setattr(package_restart, "load", load)
-    monkeypatch.setattr(package_restart, "_read_coordinator_pid", lambda: "7")
+    host.server.answers["export"] = EXPORT
+    monkeypatch.setattr(package_restart, "parse", parse)
     monkeypatch.setattr(package_restart, "leave_and_restart_daemons", leave)
     monkeypatch.setattr(package_restart, "restart_daemons", host.restart)
     status = package_restart.finish_upgrade(Session(host.server.path))
@@ -142,6 +144,15 @@ def test_coordinator_detaches_if_the_new_release_cannot_load_the_configuration(
         (1, [], []) if is_refused else (0, [("db", False)], [])
     )
     assert "pager defines hint" in capfd.readouterr().err
+
+
+def test_only_the_active_configuration_decides_on_a_detachment(host, monkeypatch):
+    """cluster.yaml may have an edit that does not load. Here there is no such file."""
+    host.server.answers["export"] = EXPORT
+    monkeypatch.setattr(package_restart, "_has_outdated_format", lambda session: False)
+    monkeypatch.setattr(package_restart, "restart_daemons", host.restart)
+    monkeypatch.setattr(package_restart, "leave_and_restart_daemons", lambda: pytest.fail("the node has left"))
+    assert (package_restart.finish_upgrade(Session(host.server.path)), len(host.leases_at_restart)) == (0, 1)
 
 
 @pytest.mark.parametrize("has_left", [True, False])
@@ -154,7 +165,7 @@ def test_coordinator_on_an_earlier_format_leaves_before_any_daemon_restarts(host
 
     monkeypatch.setattr(package_restart, "run", run)
     monkeypatch.setattr(package_restart, "restart_daemons", lambda: steps.append("restart"))
-    monkeypatch.setattr(package_restart, "_find_load_problem", lambda: "")
+    monkeypatch.setattr(package_restart, "_find_load_problem", lambda session: "")
     host.server.quorum["format"] = formats.OLDEST - 1
     package_restart.finish_upgrade(Session(host.server.path))
     assert steps == (["disable", "restart", "enable"] if has_left else ["disable"])

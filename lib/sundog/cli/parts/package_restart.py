@@ -15,7 +15,6 @@ the reason, and adopts the groups after the repair.
 from __future__ import annotations
 
 import math
-import os
 import sys
 from collections.abc import Callable
 from contextlib import suppress
@@ -25,8 +24,8 @@ from sundog import polling, resource, runtime
 from sundog.cli.parts.command_context import Session
 from sundog.cli.parts.package_suspension import list_owned_groups, suspend_group
 from sundog.cli.parts.timeout_multiplier import find_multiplier, set_multiplier, timeouts_of
-from sundog.config.install import DIRECTORY, FILE
-from sundog.config.load import load
+from sundog.config.install import FILE
+from sundog.config.load import parse
 from sundog.core.ledger._features import is_obsolete
 from sundog.core.ledger.timeouts import MAX_MULTIPLIER
 from sundog.errors import SundogError
@@ -53,7 +52,7 @@ _POLL_S = 0.1
 
 def finish_upgrade(session: Session) -> int:
     """Restart the daemons in a way that resets no host. Return 0, or 1 if that is not possible now."""
-    if problem := _find_load_problem():
+    if problem := _find_load_problem(session):
         log(f"sundog-upgrade: the new release cannot load the configuration: {problem}")
         try:
             _suspend_for_detachment(session)
@@ -73,12 +72,17 @@ def finish_upgrade(session: Session) -> int:
     return 0
 
 
-def _find_load_problem() -> str:
-    """Return why this release cannot load the configuration of a coordinator that runs, or ""."""
-    if not _read_coordinator_pid():
+def _find_load_problem(session: Session) -> str:
+    """Return why this release cannot load the configuration that the coordinator runs, or "".
+
+    cluster.yaml may have an edit that is not applied. The new coordinator sets that aside while groups run.
+    """
+    try:
+        active = session.control.ask(op="export")
+    except SundogError:
         return ""
     try:
-        load(os.path.join(DIRECTORY, FILE), resource.parameters())
+        parse(active["source"], name=FILE, types=resource.parameters(), files=active["files"])
     except Exception as error:  # noqa: BLE001  # any error would end the new coordinator
         return str(error) or repr(error)
     return ""
