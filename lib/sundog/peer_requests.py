@@ -31,7 +31,7 @@ from sundog.net._abortive_close import discard_if_abandoned
 from sundog.net.key_files import load_key
 from sundog.net.tcp import _path_health, node_tls
 
-#: Sent in place of a configuration's digest. An earlier version answers that it has no such configuration.
+#: Sent in place of a configuration's digest.
 REQUEST = hashlib.sha256(b"sundog: a control request follows").digest()
 MAX_BYTES = MAX_MESSAGE_BYTES
 DEFAULT_TIMEOUT_S = 5.0
@@ -66,10 +66,8 @@ class Unreachable(SundogError):
     code = "unreachable"
 
 
-class PeerTooOld(Unreachable):
-    """The node runs a version that accepts no requests from other nodes."""
-
-    code = "older-version"
+class EncryptionUnavailable(Unreachable):
+    """The node's coordinator runs, but offers no encrypted connection with this node's key."""
 
 
 class IdleConnections:
@@ -92,7 +90,7 @@ class IdleConnections:
             self._by_timer.pop(timer)[1].close()
 
     async def take(self) -> Opened | None:
-        """Return a connection on which the node has just greeted again, or None. Earlier versions have closed it."""
+        """Return a connection on which the node has just greeted again, or None."""
         if not self._by_timer:
             return None
         timer, (stream, writer) = self._by_timer.popitem()
@@ -176,7 +174,7 @@ class PeerClient:
     ) -> dict[str, Answer]:
         """Send a request to several nodes, by default all others, and return each node's reply.
 
-        A failure has `"ok": false`, and the keys `unreachable` and `older` where they apply.
+        A failure has `"ok": false`. It also has `"unreachable": true` if the node gave no sign that it runs.
         """
         names = self.others() if nodes is None else [node for node in nodes if node != self.name]
         return dict(await asyncio.gather(*(self._outcome(node, request, within_s) for node in names)))
@@ -206,7 +204,7 @@ class PeerClient:
         try:
             return node, await self._exchange(node, request, within_s)
         except Unreachable as error:
-            return node, {**error.answer(), "unreachable": True, "older": isinstance(error, PeerTooOld)}
+            return node, {**error.answer(), "unreachable": not isinstance(error, EncryptionUnavailable)}
 
     async def _exchange(self, node: str, request: Mapping[str, Any], within_s: float) -> Answer:
         with error_texts(self._message_ids):
@@ -218,7 +216,7 @@ class PeerClient:
             try:
                 return await self._send(node, request, within_s)
             except Unreachable as error:
-                if isinstance(error, PeerTooOld) or node not in self.list_relayed_nodes():
+                if isinstance(error, EncryptionUnavailable) or node not in self.list_relayed_nodes():
                     raise
             raise Unreachable(
                 msg("{observer} reaches {node} only through a quorum device", observer=self.name, node=node),
@@ -422,23 +420,13 @@ async def _open(peer_name: str, address: str, port: int, key: bytes) -> Opened:
     try:
         challenge = await reader.readexactly(node_tls.SIZE)
         if not node_tls.is_tls_offered(key, challenge):
-            raise PeerTooOld(
-                msg(
-                    "{node} offers no encrypted connection: it has an earlier version, another key, or no openssl",
-                    node=peer_name,
-                )
+            raise EncryptionUnavailable(
+                msg("{node} offers no encrypted connection: it has another key, or no openssl", node=peer_name)
             )
         stream = await node_tls.request_tls(reader, writer, key, challenge, REQUEST)
         if stream is None:
             raise Unreachable(msg("{node} has another key", node=peer_name))
-        if not await read(stream):
-            raise PeerTooOld(
-                msg(
-                    "{node} runs an earlier version of Sundog, which accepts no requests from other nodes",
-                    node=peer_name,
-                ),
-                msg("upgrade it"),
-            )
+        await read(stream)  # the greeting
         return stream, writer
     except BaseException:
         writer.close()

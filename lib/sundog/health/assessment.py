@@ -194,28 +194,6 @@ def _node_problems(evidence: Evidence) -> Iterator[Problem]:
                 ),
                 planned=is_stopped or (is_drained and not _patch_run.must_be_up(ledger.patch, node)),
             )
-        elif node in evidence.older:
-            yield Problem(
-                "report-missing",
-                node,
-                node,
-                msg("{node} runs an earlier version of Sundog, which does not exchange health reports", node=node),
-                msg("upgrade {node}; until then run 'sundog status' there", node=node),
-                planned=True,
-            )
-        elif node not in evidence.reports and evidence.leader in evidence.older:
-            yield Problem(
-                "report-missing",
-                node,
-                node,
-                msg(
-                    "there is no health report from {node}: the leader runs an earlier version of Sundog, "
-                    "which does not forward reports",
-                    node=node,
-                ),
-                msg("upgrade {leader}", leader=evidence.leader),
-                planned=True,
-            )
         elif node not in evidence.reports or (view is None and node == evidence.leader):
             yield Problem(
                 "report-missing",

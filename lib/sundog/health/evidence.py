@@ -98,7 +98,7 @@ class Evidence(NamedTuple):
     view.
 
     `has_quorum` stays true during an election, as long as this node's lease lasts. `waits` describes the votes that a
-    node without quorum is missing. `older` names the nodes whose version sends no reports.
+    node without quorum is missing.
     """
 
     cluster: Cluster
@@ -108,7 +108,6 @@ class Evidence(NamedTuple):
     view: ClusterView | None
     reports: Mapping[str, NodeReport]
     waits: str = ""
-    older: tuple[str, ...] = ()
     layout_failures: Sequence[Mapping[str, Any]] = ()  # as in the status
     virtual_machines: Mapping[str, VirtualMachine] = {}  # by node, from its last report, however old that is
     rebooted: frozenset[str] = frozenset()  # the members whose reboot is not in the ledger yet

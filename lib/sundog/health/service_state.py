@@ -295,7 +295,7 @@ def _read_owners_report(group: str, entry: GroupEntry, evidence: Evidence) -> Se
     if owner in evidence.ledger.detached:
         return _unknown(NO_REPORT, msg("{node} runs it without a coordinator", node=owner))
     report = evidence.reports.get(owner)
-    if report is None or owner in evidence.older:
+    if report is None:
         return _unknown(NO_REPORT, msg("there is no current health report from {node}", node=owner))
     if any(problem.code == "health-failed" for problem in report.problems):
         return NOT_ASSESSED

@@ -72,7 +72,7 @@ def test_requests_in_a_row_share_one_handshake(tmp_path, monkeypatch):
     run_with_peer(tmp_path, scene)
 
 
-async def close_like_an_earlier_version():
+async def close_at_once():
     return False
 
 
@@ -80,7 +80,7 @@ async def fall_silent():
     await asyncio.Event().wait()
 
 
-@pytest.mark.parametrize("after_reply", [close_like_an_earlier_version, fall_silent])
+@pytest.mark.parametrize("after_reply", [close_at_once, fall_silent])
 def test_each_request_arrives_once_although_the_kept_connection_is_dead(tmp_path, after_reply):
     async def scene(peer):
         peer.after_reply = after_reply

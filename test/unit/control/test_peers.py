@@ -27,10 +27,11 @@ def test_coordinator_queries_its_peers_and_learns_why_one_does_not_reply(tmp_pat
                 "n2", STATUS, 30
             )
 
-        cluster["n2"].run.daemon.rollout.server.requests = None
+        own._idle.clear()
+        cluster["n2"].run.daemon.rollout.server.key = bytes(32)
         cluster["n3"].kill()
         answers = await own.ask_all(STATUS, within_s=30)
-        assert [(one["unreachable"], one["older"]) for one in answers.values()] == [(True, True), (True, False)]
+        assert [(one["ok"], one["unreachable"]) for one in answers.values()] == [(False, False), (False, True)]
         dead_link_first = [lan_endpoints(own.cluster(), node)["public"] for node in ("n3", "n1")]
         assert (await peer_requests.exchange("n1", dead_link_first, cluster["n1"].run.key, STATUS, 30))["ok"]
 

@@ -2,8 +2,7 @@
 
 A node compares its history with the leader's when the ledger has changed, when it has written a local entry, and once a
 minute. It fetches the buckets that differ. If it then has records that the leader lacks, it asks the leader to fetch
-those, and the leader passes them on. If there is no leader, or the leader runs an earlier version, a node compares with
-every node that it can reach.
+those, and the leader passes them on. If there is no leader, a node compares with every node that it can reach.
 
 Each comparison costs both nodes a TLS handshake. During an election that would delay the new leases, and owners would
 be reset. A node that has lost its leader therefore waits for one timeout, and the nodes take turns with a new leader.
@@ -15,8 +14,6 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import partial
 from typing import Any
 
-from sundog.control.client import Refused
-from sundog.control.operation_table import UNKNOWN_OP
 from sundog.core.ledger.ledger import Ledger
 from sundog.daemon._history.cluster_history import HistoryRecorder
 from sundog.daemon._history.history_store import TOTALS_BUCKET, HistoryStore, bucket_of, total_digest
@@ -27,7 +24,7 @@ from sundog.incident.timestamps import ClusterClockReading
 from sundog.journal.writer import Entry
 from sundog.json_types import Answer
 from sundog.messages import msg
-from sundog.peer_requests import PeerClient, PeerTooOld
+from sundog.peer_requests import PeerClient
 
 #: The versions of one failover follow each other quickly, and are fetched together.
 _BATCH_DELAY_S = 0.3
@@ -39,8 +36,6 @@ _REPLY_TIMEOUT_S = 10.0
 _COMMAND_TIMEOUT_S = 4.0
 _SHUTDOWN_TIMEOUT_S = 2.0
 _MAX_PAGES = 200
-#: The errors of a node that cannot be asked, has no such operation, or gives its refusals no code.
-_EARLIER_VERSION_ERRORS = (PeerTooOld.code, UNKNOWN_OP, Refused.code)
 
 
 async def _run_with_timeout(work: Awaitable[bool], limit_s: float) -> None:
@@ -178,26 +173,22 @@ class HistorySync:
         if leader is None:
             return await self._compare_all(self._peers.others())
         if leader != self._peers.name:
-            return await self._compare_all([leader], instead=self._peers.up())
+            return await self._compare(leader)
         if updates != self._forwarded_updates and not await self._compare_all(self._peers.up()):
             return False
         self._forwarded_updates = updates
         return True
 
-    async def _compare_all(self, nodes: Sequence[str], instead: Sequence[str] = ()) -> bool:
-        """Compare with `nodes`. If the only node in it runs an earlier version, compare with those in `instead`."""
-        outcomes = await asyncio.gather(*map(self._compare, nodes))
-        if instead and outcomes == [None]:
-            return await self._compare_all([node for node in instead if node not in nodes])
-        return False not in outcomes
+    async def _compare_all(self, nodes: Sequence[str]) -> bool:
+        return all(await asyncio.gather(*map(self._compare, nodes)))
 
-    async def _compare(self, node: str) -> bool | None:
-        """Return whether both histories were merged, or None if the node runs an earlier version."""
+    async def _compare(self, node: str) -> bool:
+        """Return whether both histories were merged."""
         try:
             if await self.fetch(node):
                 await self._peers.ask(node, {"op": "history-fetch", "node": self._peers.name}, 3 * _REPLY_TIMEOUT_S)
-        except SundogError as error:
-            return None if error.code in _EARLIER_VERSION_ERRORS else False
+        except SundogError:
+            return False
         return True
 
     async def fetch(self, node: str) -> bool:

@@ -133,7 +133,7 @@ async def request_preflight(
     rows = {row["group"]: row for row in reply.get("preflight", ())}
     reason = reply.get("error", msg("it has a different configuration"))
     remedy = ""
-    if reply.get("unreachable") and not reply.get("older") and node not in daemon.list_relayed_nodes():
+    if reply.get("unreachable") and node not in daemon.list_relayed_nodes():
         remedy = msg("boot {node} if it is off, else check the network and run 'svcs -x sundog' there", node=node)
     return [rows.get(name) or _make_unchecked_row(name, node, reason, remedy) for name in names]
 

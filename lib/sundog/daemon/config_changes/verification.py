@@ -213,17 +213,14 @@ class Verification:
 async def _fetch_owner_statuses(
     daemon: VerificationContext, groups: Iterable[str]
 ) -> dict[str, group_health_verdict.OwnerStatus]:
-    """Return the owner's status of each online group whose owner replies.
-
-    It is empty if the owner's version is too old.
-    """
+    """Return the owner's status of each online group whose owner replies."""
     entries = daemon.node.ledger.groups
     owners = {name: entries[name].owner or "" for name in groups if entries.get(name, NEW_ENTRY).state == ONLINE}
     answers: dict[str, Any] = await daemon.peers.ask_all({"op": "status"}, sorted(set(owners.values())))
     if daemon.name in owners.values():
         answers[daemon.name] = {"ok": True, "status": daemon.status()}
     return {
-        name: answers[node].get("status", {}).get("groups", {}).get(name, {})
+        name: answers[node]["status"].get("groups", {}).get(name, {})
         for name, node in owners.items()
-        if answers[node].get("ok") or answers[node].get("older")
+        if answers[node].get("ok")
     }

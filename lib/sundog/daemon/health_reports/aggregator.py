@@ -73,10 +73,7 @@ class ReceivedView(NamedTuple):
 
 
 class HealthAggregator:
-    """The evidence that this node has.
-
-    `older` names the nodes that have refused an exchange because of their version.
-    """
+    """The evidence that this node has."""
 
     def __init__(self, daemon: AggregatorContext, own: LocalReportBuilder, defects: InternalErrors) -> None:
         self._daemon = daemon
@@ -85,7 +82,6 @@ class HealthAggregator:
         self._clock = daemon.loop.time
         self._started_at = self._clock()
         self._internal_errors = defects
-        self.older: set[str] = set()
         self._reports: dict[str, ReceivedReport] = {}
         # By group, and by application or "": the epoch, the serial number, the time, and whether the proof holds.
         self._proofs: dict[str, dict[str, tuple[int, int, float, bool]]] = {}
@@ -176,7 +172,6 @@ class HealthAggregator:
             has_quorum,
             None,
             reports,
-            older=tuple(sorted(self.older)),
             last_reports={name: item.report for name, item in self._reports.items()},
             rebooted=rebooted,
             observer=self._name,
@@ -344,7 +339,7 @@ class HealthAggregator:
                 },
                 "view": self._view.view._asdict(),
                 "is_of_leader": self._view.is_of_leader,
-                "older": sorted(self.older),
+                "older": [],  # 0.7.0 rejects a message without this key
                 "onsets": evidence_codec.write_onsets(self._onsets.by_key, now),
             }
         return message
@@ -362,7 +357,6 @@ class HealthAggregator:
         self._newest[sender] = stamp
         self._keep_reports({sender: own})
         self._unheard.discard(sender)
-        self.older.discard(sender)
 
     def _receive_collected(self, collected: Mapping[str, Any], now: float) -> None:
         reports = {
@@ -371,12 +365,11 @@ class HealthAggregator:
             if name != self._name
         }
         view = ReceivedView(evidence_codec.read_view(collected["view"]), bool(collected["is_of_leader"]), now)
-        older = set(map(str, collected["older"]))
         onsets = evidence_codec.read_onsets(collected["onsets"], now)
         self._keep_reports(reports)
         if view.is_of_leader:
             # A leader that has just started lacks the report of a silent node, which is then too old to repeat.
             self._unheard = set(self._reports).difference(reports, (self._name, self.collector()))
             self._unheard_until = now + REPORT_LIFETIME_S
-        self._view, self.older = view, older - {self._name}
+        self._view = view
         self._onsets.adopt(onsets)

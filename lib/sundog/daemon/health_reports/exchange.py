@@ -1,7 +1,7 @@
 """Carries health reports between each node and the collector (aggregator.py), at every change and every ten seconds.
 
 The messages travel over the control connections of peers.py. They take no room in a heartbeat or in the ledger, and no
-lease depends on them. A node of an earlier version refuses them, and is then listed as such.
+lease depends on them.
 """
 
 import asyncio
@@ -119,7 +119,7 @@ class HealthExchange:
         if self._aggregator.collector() != name:
             return run, evidence.leader, evidence.reports[name]
         keys = [problem.key for problem in self._aggregator.latest.problems]
-        return evidence.ledger.members, evidence.leader, evidence.reports, evidence.view, evidence.older, keys
+        return evidence.ledger.members, evidence.leader, evidence.reports, evidence.view, keys
 
     def _is_due(self, peer: str) -> bool:
         sent = self._sent.get(peer)
@@ -150,9 +150,6 @@ class HealthExchange:
         self._busy.discard(peer)
         if answer.get("ok") and self._receive(peer, answer.get("message")):
             self._sent[peer] = SentMessage(content, self._refresh_at())
-        elif answer.get("older") or not (answer.get("ok") or answer.get("unreachable") or answer.get("code")):
-            self._aggregator.older.add(peer)  # an earlier version refuses without a code
-            self._sent[peer] = SentMessage(None, self._clock() + REFRESH_S)
         else:
             self._sent[peer] = SentMessage(None, self._clock() + _RETRY_S)
 

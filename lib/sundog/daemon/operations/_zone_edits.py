@@ -4,7 +4,7 @@ import hashlib
 from contextlib import suppress
 
 from sundog.config.model import Group, Resource
-from sundog.control.operation_table import UNKNOWN_OP, BadRequest
+from sundog.control.operation_table import BadRequest
 from sundog.daemon._readiness.zone_edit_watch import describe_edit
 from sundog.daemon.config_changes.impact import owner
 from sundog.daemon.operations import Answer, ClientCall, configuration
@@ -82,7 +82,7 @@ async def _ask_node(call: ClientCall, node: str, group: str, zone: str, discard:
     request = {"op": "zone-edit-here", "group": group, "zone": zone, "discard": discard}
     reply = (await daemon.peers.ask_all(request, [node], _TIMEOUT_S))[node]
     if not reply.get("ok"):
-        code = UNKNOWN_OP if reply.get("older") else reply.get("code", "")
+        code = reply.get("code", "")
         raise SundogError(msg("{node}: {text}", node=node, text=reply["error"]), reply.get("remedy", ""), code=code)
     return reply
 

@@ -108,7 +108,7 @@ def _decide(call: ClientCall, others: list[Survivor], dry_run: bool, lost: list[
 
 async def _find_present(daemon: Daemon) -> list[str]:
     first = await daemon.peers.ask_all(_REPORT_REQUEST)
-    return [node for node, reply in first.items() if reply.get("older") or not reply.get("unreachable")]
+    return [node for node, reply in first.items() if not reply.get("unreachable")]
 
 
 async def _query_survivors(daemon: Daemon, present: list[str]) -> list[Survivor] | None:
@@ -128,7 +128,7 @@ async def _query_survivors(daemon: Daemon, present: list[str]) -> list[Survivor]
 
 def _unpack_report(node: str, reply: Answer) -> Survivor:
     """Decode a node's report. Raises NotPermitted if the node cannot take part."""
-    if reply.get("unreachable") and not reply.get("older"):
+    if reply.get("unreachable"):
         raise NotPermitted(
             msg("{node} responded a moment ago, but no longer does", node=node), msg("run the command again")
         )

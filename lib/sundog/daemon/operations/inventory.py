@@ -2,7 +2,6 @@
 
 import asyncio
 
-from sundog.control.operation_table import UNKNOWN_OP
 from sundog.core.ledger._features import Feature, supports
 from sundog.daemon.components import Daemon
 from sundog.daemon.operations import Answer, ClientCall
@@ -46,10 +45,7 @@ def combine_replies(replies: dict[str, Answer]) -> Answer:
 
 def _describe_failure(reply: Answer) -> dict[str, str]:
     code = "unreachable" if reply.get("unreachable") else "failed"
-    error = str(reply.get("error", ""))
-    if reply.get("older") or reply.get("code") == UNKNOWN_OP:
-        code = "older-version"
-    return {"code": code, "error": error}
+    return {"code": code, "error": str(reply.get("error", ""))}
 
 
 async def _of_this_node(daemon: Daemon) -> Answer:

@@ -245,7 +245,7 @@ async def _find_answering_nodes(daemon: Daemon) -> set[str]:
     """
     asked = daemon.peers.others() if daemon.node.leader is None else daemon.peers.up()
     replies = await daemon.peers.ask_all({"op": "quorum-survivor"}, asked)
-    silent = {node for node, reply in replies.items() if reply.get("unreachable") and not reply.get("older")}
+    silent = {node for node, reply in replies.items() if reply.get("unreachable")}
     await polling.wait_until_async(
         lambda: daemon.node.leader is None or silent.intersection(daemon.members()) <= {*daemon.list_relayed_nodes()},
         3 * daemon.node.ledger.wait_s(daemon.cluster.timing),

@@ -59,7 +59,7 @@ class PeerComparison:
         while True:
             replies = await self._peers.ask_all({"op": "network-contacts"}, [node], host_speed.scale(DEFAULT_TIMEOUT_S))
             port = self._find_heard_port(node)
-            if not port or not replies[node].get("unreachable") or replies[node].get("older"):
+            if not port or not replies[node].get("unreachable"):
                 self._closed = []
                 return replies[node]
             failures += 1

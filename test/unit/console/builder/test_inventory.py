@@ -75,19 +75,18 @@ def test_a_part_that_fails_has_an_error_and_leaves_the_others():
     assert list(found["errors"]) == ["pools"] and found["zones"]
 
 
-def test_silent_and_older_nodes_are_told_apart():
+def test_silent_and_failing_nodes_are_told_apart():
     reply = combine_replies(
         {
             "n1": {"ok": True, "nodes": {"n1": "listed"}, "missing": {}},
-            "n2": {"ok": False, "error": "timed out", "unreachable": True, "older": False},
-            "n3": {"ok": False, "error": "accepts no requests", "unreachable": True, "older": True},
-            "n4": {"ok": False, "code": "unknown-op", "error": "unknown op 'inventory'"},
+            "n2": {"ok": False, "error": "timed out", "unreachable": True},
+            "n3": {"ok": False, "error": "offers no encrypted connection", "unreachable": False},
             "n5": {"ok": True, "nodes": {}, "missing": {"n5": {"code": "failed", "error": "too slow"}}},
         }
     )
     assert reply["nodes"] == {"n1": "listed"}
     codes = {node: reason["code"] for node, reason in reply["missing"].items()}
-    assert codes == {"n2": "unreachable", "n3": "older-version", "n4": "older-version", "n5": "failed"}
+    assert codes == {"n2": "unreachable", "n3": "failed", "n5": "failed"}
 
 
 def test_keys_that_a_start_cannot_or_must_load_are_listed(monkeypatch):

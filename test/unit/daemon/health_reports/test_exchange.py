@@ -216,29 +216,19 @@ def test_problem_keeps_its_age_when_leader_dies_and_lone_node_reports_no_quorum(
     run_on_three_nodes(tmp_path, scene)
 
 
-def test_a_node_of_an_earlier_version_is_unknown_and_a_bad_message_is_refused(tmp_path, monkeypatch):
-    async def unknown_operation(call, node, message):
-        return {"ok": False, "error": "unknown op 'health-exchange'", "remedy": ""}
-
-    partners = exchange.HealthExchange._partners
-    monkeypatch.setattr(
-        exchange.HealthExchange, "_partners", lambda self: [] if self._daemon.name == "n3" else partners(self)
-    )
-
+def test_the_collector_sends_the_key_that_0_7_0_requires(tmp_path):
     async def scene(cluster):
-        await cluster.until(lambda: hasattr(cluster["n3"].run, "daemon"))
-        cluster["n3"].run.daemon.control._handlers[exchange.OPERATION] = unknown_operation
         await cluster.until(lambda: cluster.owner() == "n1", 60)
-        for node in ("n1", "n2"):
-            daemon = cluster[node].run.daemon
-            await cluster.until(
-                lambda daemon=daemon: any(
-                    one["code"] == "report-missing" and one["node"] == "n3" and one["planned"]
-                    for one in daemon.status()["problems"]
-                ),
-                60,
-            )
+        aggregator = cluster[cluster["n1"].run.daemon.node.leader].run.daemon.health_aggregator
+        await cluster.until(lambda: "collected" in aggregator.message(), 60)
+        assert aggregator.message()["collected"]["older"] == []
 
+    run_on_three_nodes(tmp_path, scene)
+
+
+def test_a_bad_message_is_refused(tmp_path):
+    async def scene(cluster):
+        await cluster.until(lambda: cluster.owner() == "n1", 60)
         message = cluster["n2"].run.daemon.health_aggregator.message()
         for text in ("", "[]", "[" * 100_000, '{"own": 1}', json.dumps({**message, "clock": "noon"})):
             assert not (await cluster["n1"].ask(op=exchange.OPERATION, node="n2", message=text))["ok"]

@@ -114,12 +114,11 @@ def test_one_command_serves_several_survivors_and_a_lost_node_can_be_removed(pla
 @pytest.mark.parametrize(
     "answer",
     [
-        {"ok": False, "error": "unknown op 'quorum-survivor'"},
-        {"ok": False, "unreachable": True, "older": True},
+        {"ok": False, "unreachable": False},
         {"ok": True, "survivor": "ag=="},
     ],
 )
-def test_survivor_of_another_version_is_refused(answer):
+def test_survivor_without_a_readable_report_is_refused(answer):
     with pytest.raises(NotPermitted, match="n2 responds, but cannot take part"):
         operation_forced_quorum._unpack_report("n2", answer)
 
