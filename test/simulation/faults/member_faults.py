@@ -5,7 +5,7 @@ from dataclasses import replace
 from simulation.faults.fault_mixin import FaultKind, FaultMixin
 from sundog.config.model import Cluster, NodeSpec
 from sundog.core.lead import operator_requests
-from sundog.core.messages.requests import PrepareRemoval, VacateNodes
+from sundog.core.messages.requests import PrepareRemoval
 from sundog.core.vote import voters
 
 _MIN_NODES = 2
@@ -64,10 +64,7 @@ class MemberFaults(FaultMixin):
         machine.power_on()
 
     def node_leaves(self) -> bool:
-        """Remove a node as `sundog node remove` does in this or an earlier version.
-
-        Some attempts are too early, and are refused.
-        """
+        """Remove a node as `sundog node remove` does. Some attempts are too early, and are refused."""
         at = self.pick_machine()
         cluster = self.world.cluster
         name = self.random.choice(sorted(cluster.nodes))
@@ -77,27 +74,22 @@ class MemberFaults(FaultMixin):
             or not voters.configured_names(with_node_vacated(cluster, name))
         ):
             return False
-        in_steps = self.random.random() < 0.4
-        if in_steps:
-            self.world.apply(with_node_vacated(cluster, name), at.key)
-        self._remove_node(name, self.world.now + _TIMEOUT_S, in_steps)
+        self._remove_node(name, self.world.now + _TIMEOUT_S)
         return True
 
-    def _remove_node(self, name: str, until: float, in_steps: bool) -> None:
+    def _remove_node(self, name: str, until: float) -> None:
         """Retry until the node is removed. Another change may have put it back on a group's node list."""
         world = self.world
         at = self.pick_machine()
         if name not in world.cluster.nodes or world.now > until or len(world.cluster.nodes) <= _MIN_NODES:
             return
         free = not operator_requests.removal_obstacle(name, world.invariants.latest)
-        if at is not None and not in_steps:
+        if at is not None:
             staying = tuple(node for node in world.cluster.nodes if node != name)
             world.submit(
                 PrepareRemoval((name,), staying, voters.configured_names(with_node_vacated(world.cluster, name))),
                 at.key,
             )
-        elif at is not None and not free:
-            world.submit(VacateNodes((name,)), at=at.key)
         if at is not None and at.name != name and (free or self.random.random() < 0.05):
             out = with_node_vacated(world.cluster, name)
             if not voters.configured_names(out):
@@ -105,7 +97,7 @@ class MemberFaults(FaultMixin):
             nodes = {node: spec for node, spec in out.nodes.items() if node != name}
             fence = {node: levels for node, levels in out.fence.items() if node != name}
             world.apply(replace(out, nodes=nodes, fence=fence), at.key)
-        self.later(_POLL_S, lambda: self._remove_node(name, until, in_steps))
+        self.later(_POLL_S, lambda: self._remove_node(name, until))
 
 
 def with_node_vacated(cluster: Cluster, name: str) -> Cluster:

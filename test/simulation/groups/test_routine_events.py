@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from simulation.world import World
+from sundog.core.messages.requests import PrepareRemoval
 
 
 def three(failback: str = "manual") -> World:
@@ -112,7 +113,7 @@ def test_group_leaves_a_node_removed_from_its_list_only_on_request() -> None:
     groups["web"] = replace(groups["web"], nodes=("n2", "n3"))
     world.await_reply(world.apply(replace(world.cluster, groups=groups), "n1"))
     assert world.run(10).online("web") == "n1"
-    world.ask("vacate", node="n1")
+    world.submit(PrepareRemoval(("n1",), ("n2", "n3"), ("n2", "n3")), at="n2")
     world.run(until=lambda: world.online("web") == "n2")
 
 

@@ -7,6 +7,8 @@ import pytest
 from simulation.faults.member_faults import with_node_vacated
 from simulation.world import World
 from sundog.config.model import Cluster, DiskHolder, NodeSpec
+from sundog.core.messages.requests import PrepareRemoval
+from sundog.core.vote import voters
 
 
 @pytest.fixture
@@ -40,9 +42,14 @@ def add(world: World, name: str, aside: str = "") -> None:
 
 
 def remove(world: World, name: str, at: str = "n1") -> None:
-    assert apply_and_wait(world, with_node_vacated(world.cluster, name), at)[0]
-    world.ask("vacate", node=name, at=at)
-    world.run(until=lambda: name not in world.voters() and name not in map(world.owner, world.cluster.groups))
+    smaller = without_node(world.cluster, name)
+    request = PrepareRemoval((name,), tuple(smaller.nodes), voters.configured_names(smaller))
+
+    def is_empty() -> bool:
+        assert world.await_reply(world.submit(request, at=at)).ok
+        return name not in world.voters() and name not in map(world.owner, world.cluster.groups)
+
+    world.run(until=is_empty)
     world.run(until=lambda: apply_and_wait(world, without_node(world.cluster, name), at)[0])
 
 

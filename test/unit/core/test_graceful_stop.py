@@ -11,6 +11,7 @@ from sundog.core.messages import effects, events
 from sundog.core.messages.effects import Deactivate, JournalMessage
 from sundog.core.messages.events import Deactivated, Requested
 from sundog.core.messages.request_codec import parse_command
+from sundog.core.messages.requests import PrepareRemoval
 from unit.core.instant_cluster import CLUSTER, NODES, InstantCluster, effects_of
 
 ANN = "process 312 (sh) of ann sits in /tank"
@@ -26,6 +27,11 @@ class Site(InstantCluster):
     def asks(self, op: str, node: str = "", at: str = "n3") -> "Site":
         self.asked = f"{at}:{op}{self.now}"
         self.submit(at, Requested(self.asked, parse_command(op, "web", node)))
+        return self
+
+    def removes(self, node: str) -> "Site":
+        staying = tuple(name for name in self.nodes if name != node)
+        self.submit("n3", Requested(f"n3:remove{self.now}", PrepareRemoval((node,), staying, staying)))
         return self
 
     @property
@@ -57,16 +63,16 @@ def test_group_in_use_stays_online_and_its_reason_names_the_blocking_process(op:
 def test_node_removal_does_not_wait_for_the_full_backoff_of_an_aborted_stop() -> None:
     site = Site().asks("move").ends(kept=True)
     for _ in range(5):
-        site.asks("vacate", "n1").run(5.0)
+        site.removes("n1").run(5.0)
     assert site.stops() == [True]
     site.run(6.0)
-    assert site.asks("vacate", "n1").run(0.5).stops() == [True, True]
+    assert site.removes("n1").run(0.5).stops() == [True, True]
 
 
 def test_backoff_from_a_previous_node_does_not_delay_a_move_from_the_next() -> None:
     site = Site().asks("move", "n2").ends(kept=True).run(1.0).asks("move", "n2").ends(ok=True)
     site.submit("n2", events.Activated("web", 2, True))
-    assert site.run(1.0).asks("vacate", "n2").run(0.5).stops("n2") == [True]
+    assert site.run(1.0).removes("n2").run(0.5).stops("n2") == [True]
 
 
 def test_svcadm_disable_stops_the_group_gracefully() -> None:

@@ -95,7 +95,6 @@ WIRE = [
         b'j["Ask",["n1:1","probation-begin","db,web","","n3/7",[],"old"]]',
     ),
     (requests.EndProbation(("web",), "n3/7"), b'j["Ask",["n1:1","probation-end","web","","n3/7",[],"old"]]'),
-    (requests.VacateNodes(("n2", "n3")), b'j["Ask",["n1:1","vacate","","n2,n3","",[],"old"]]'),
     (
         requests.PrepareRemoval(("n3", "n4"), ("n1", "n2"), ("n1", "disk1"), ("db", "web")),
         b'j["Ask",["n1:1","depart","db,web","n1,n2","n3,n4",["n1","disk1"],"old"]]',

@@ -81,7 +81,6 @@ from sundog.core.messages.requests import (
     StretchTimeouts,
     SwitchResource,
     UnknownRequest,
-    VacateNodes,
 )
 from sundog.core.placement import group_placement
 from sundog.core.vote import site_votes, voter_changes
@@ -257,12 +256,6 @@ def _check_removed_nodes_clean(view: LeaderView, ledger: Ledger, nodes: tuple[st
 # ---- nodes
 
 
-def _vacate_nodes(request: VacateNodes, context: RequestContext) -> RequestOutcome:
-    context.draft.vacated.update(request.nodes)
-    maintenance.shorten_removal_backoff(context.view, context.draft)
-    return RequestOutcome(context.ledger, True, "")
-
-
 def _prepare_removal(request: PrepareRemoval, context: RequestContext) -> RequestOutcome:
     refused = _check_removed_nodes_clean(context.view, context.ledger, request.remaining)
     return node_removal.prepare_removal(
@@ -359,7 +352,6 @@ _HANDLERS: Mapping[type, Callable[[Any, RequestContext], RequestOutcome]] = {
     ApplyConfiguration: _apply_configuration,
     BeginProbation: _change_probation,
     EndProbation: _change_probation,
-    VacateNodes: _vacate_nodes,
     PrepareRemoval: _prepare_removal,
     CancelRemoval: _cancel_removal,
     ReplaceNode: _replace_node,

@@ -312,7 +312,6 @@ _ENCODERS: Mapping[type, Callable[[Any], Ask]] = {
     ),
     requests.BeginProbation: lambda request: Ask("", "probation-begin", _join(request.groups), digest=request.mark),
     requests.EndProbation: lambda request: Ask("", "probation-end", _join(request.groups), digest=request.mark),
-    requests.VacateNodes: lambda request: Ask("", "vacate", node=_join(request.nodes)),
     requests.PrepareRemoval: lambda request: Ask(
         "", "depart", _join(request.stopped_groups), _join(request.remaining), _join(request.leaving), request.voters
     ),
@@ -408,7 +407,6 @@ _DECODERS: Mapping[str, Callable[[Ask], LeaderRequest]] = {
     "apply-members": lambda ask: _decode_apply(ask, changes_members=True),
     "probation-begin": lambda ask: requests.BeginProbation(_split(ask.group), mark=ask.digest),
     "probation-end": lambda ask: requests.EndProbation(_split(ask.group), mark=ask.digest),
-    "vacate": lambda ask: requests.VacateNodes(_split(ask.node)),
     "depart": lambda ask: requests.PrepareRemoval(
         leaving=_split(ask.digest), remaining=_split(ask.node), voters=ask.voters, stopped_groups=_split(ask.group)
     ),

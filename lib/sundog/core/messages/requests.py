@@ -231,13 +231,6 @@ class EndProbation:
 
 
 @dataclass(frozen=True)
-class VacateNodes:
-    """Move the groups away from nodes that are about to be removed from the cluster."""
-
-    nodes: tuple[str, ...]
-
-
-@dataclass(frozen=True)
 class PrepareRemoval:
     """Take the next step to empty nodes of their groups and votes. The reply's text says what they still have."""
 
@@ -439,7 +432,6 @@ LeaderRequest = (
     | ApplyConfiguration
     | BeginProbation
     | EndProbation
-    | VacateNodes
     | PrepareRemoval
     | CancelRemoval
     | ReplaceNode
