@@ -197,7 +197,7 @@ class MethodCall:
             return False
         if "{group}.{resource}".format(**self.request_fields) in released:
             return True
-        # The file is empty if its file system is full, or if a coordinator of 0.5.0 has created it.
+        # The file is empty if its file system is full.
         try:
             reply = self.coordinator.request({"op": "released", **self.request_fields}, 0.0)
         except CoordinatorUnavailable:
@@ -205,7 +205,7 @@ class MethodCall:
         return reply.get("released") is True
 
     def ask_stop_variables(self) -> dict[str, str]:
-        """Return the variables of a stop command, or nothing if the coordinator is down or of an earlier version."""
+        """Return the variables of a stop command, or nothing if the coordinator is down."""
         try:
             reply = self.coordinator.request({"op": "stop-variables", **self.request_fields}, 0.0)
         except CoordinatorUnavailable:
@@ -225,7 +225,7 @@ class MethodCall:
         """Wait until the resources that depend on this one have stopped.
 
         Unless the coordinator ordered the stop, svc.startd stops storage while resources still run or start on it. The
-        stop also proceeds without a reply, because the coordinator may be down or of an earlier version.
+        stop also proceeds without a reply, because the coordinator may be down.
         """
         waited_for: list[str] = []
         while True:

@@ -6,7 +6,7 @@ command's run time.
 
 FILE = "/etc/sunlab-platform"
 #: The effect of A_DUMP with a function that uadmin(2) does not list, such as AD_NOSYNC: "accept" or "panic". Its effect
-#: on Solaris is unknown, so the lab assumes the worst. A lab file can replace this file, to run an earlier release.
+#: on Solaris is unknown, so the lab assumes the worst. A lab file can replace this file.
 UNDOCUMENTED_DUMP_FILE = "/etc/sunlab-undocumented-dump"
 
 

@@ -53,7 +53,7 @@ def test_setpgrp_becomes_its_command_in_a_new_process_group(host: Target) -> Non
     assert len(output.split()) == 3 and len(set(output.split())) == 1
 
 
-#: What 0.6.0's methods need: lines that arrive together, the pid and status of a command, and an end of file.
+#: Tests a FIFO in the shell: lines that arrive together, the pid and status of a command, and an end of file.
 FIFO_SCRIPT = r"""
 cd "$(mktemp -d /var/tmp/conf-XXXXXX)" && /usr/bin/mkfifo -m 600 orders || exit
 command exec 6<>orders 5<orders

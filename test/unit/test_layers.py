@@ -9,7 +9,7 @@ from collections import defaultdict
 from collections.abc import Iterator
 from functools import cache
 from graphlib import TopologicalSorter
-from os.path import commonprefix
+from itertools import takewhile
 from pathlib import Path
 from typing import NamedTuple
 
@@ -281,7 +281,8 @@ def test_modules_have_no_import_cycle(package: str) -> None:
 
 def outermost_package(file: PathParts, excluded: PathParts) -> PathParts:
     """Return the largest package that contains `file` but not `excluded`, or `file` itself if there is none."""
-    return file[: len(commonprefix([file, excluded])) + 1]
+    common_parts = sum(takewhile(bool, map(str.__eq__, file, excluded)))
+    return file[: common_parts + 1]
 
 
 def test_modules_and_subpackages_of_each_package_have_no_import_cycle() -> None:

@@ -3,7 +3,7 @@
 import ipaddress
 from collections import Counter
 from functools import cache
-from os.path import commonprefix
+from itertools import takewhile
 
 
 class Network:
@@ -75,7 +75,11 @@ class Network:
 
     def choose_source(self, host, destination):
         own = [address for address, owner in self.hosts.items() if owner is host]
-        return max(own, key=lambda address: len(commonprefix([address, destination])), default="127.0.0.1")
+
+        def count_common_characters(address):
+            return sum(takewhile(bool, map(str.__eq__, address, destination)))
+
+        return max(own, key=count_common_characters, default="127.0.0.1")
 
 
 @cache

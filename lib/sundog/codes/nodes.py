@@ -145,7 +145,7 @@ HOSTS: dict[str, JournalCode] = {
         85,
         WARNING,
         "the node",
-        "failfast runs an earlier version, which does not support `expiry`, `watchdog` and `shutdown`",
+        "failfast ran an earlier version than the coordinator; only in journals of 0.7.0 or earlier",
         msg("restart failfast while no group runs on this node: 'svcadm restart system/sundog/failfast'"),
     ),
     "FAILFAST-SILENT": JournalCode(

@@ -66,8 +66,8 @@ class ConfigDiff:
 def diff(old: Cluster, new: Cluster) -> ConfigDiff:
     """Return the differences from `old` to `new`. Comments, key order and the notation of values are ignored.
 
-    That also holds for a zone's file. Each node computes for itself what has to stop, so
-    daemon/config/version_compatibility.py refuses a change that an earlier release would judge differently.
+    That also holds for a zone's file. Each node computes for itself what has to stop, so the previous release must
+    find the same differences.
     """
     common = [name for name in new.groups if name in old.groups]
     same_work = {name for name in common if _has_same_workload(old, new, name)}

@@ -107,7 +107,6 @@ class DaemonRun:
             os.path.join(paths.run, PRIVATE, "lock"),
             msg("another sundogd runs on this host"),
             commands.show_processes(commands.daemon_name("coordinator")),
-            os.path.join(paths.run, "lock"),
         )
         StateMove(run_command, paths.var, paths.run).finish_move()
         host.manager.open(paths.var)

@@ -1,4 +1,4 @@
-"""Keeps the message IDs of a JSON file in a second file, where earlier releases accept no further field in the first.
+"""Keeps the message IDs of a JSON file in a second file, because the first is read by position, also by 0.7.0.
 
 The second file may be missing, damaged or outdated. The texts then stay in English.
 """

@@ -38,8 +38,6 @@ STOP = 1
 FINAL = 2
 #: The position at which the coordinator itself keeps the lease's deadline that it last requested.
 REQUESTED = 3
-#: The ID of a request begins with this if its sender keeps that record. An earlier release leaves the record stale.
-RECORDED = "r"
 LOCK_ALL_MEMORY = 3  # MCL_CURRENT | MCL_FUTURE
 
 _RECORD = struct.Struct(">dI")  # deadline (0: none), CRC-32 of it
@@ -304,8 +302,6 @@ class FailfastState:
             self.stop.set(None)
         elif verb in ("arm", "stop") and _parse_positive(value):
             (self.lease if verb == "arm" else self.stop).set(_parse_positive(value))
-            if verb == "arm" and not args[1].startswith(RECORDED):
-                self._requested.set(None)
         elif verb == "final" and _parse_positive(value):
             self.final.set(min(float(str(value)), self.final.at or float("inf")))
         elif verb == "expiry" and value in EXPIRY_ACTIONS:

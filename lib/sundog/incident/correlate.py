@@ -160,7 +160,7 @@ class _Correlator:
         self._expected_until: dict[str, float] = {}  # node -> until when its silence is planned
         self._shut_down: set[str] = set()  # groups that have stopped without the ledger's knowledge
         self._final_lines: dict[str, tuple[float, Entry]] = {}
-        self._leaderless: IncidentDraft | None = None  # only in the history of an earlier release
+        self._leaderless: IncidentDraft | None = None  # only in a history that an earlier release has stored
         self._quorum_loss: tuple[QuorumLoss, IncidentDraft] | None = None  # the latest
 
     def add_entry(self, position: int, at: float, entry: Entry) -> None:

@@ -4,7 +4,7 @@ In memory, the text of every entry that this release has written is a `Message`,
 another program. In a file, such an entry has the key `message_ids`, perhaps with an empty list. Plain text therefore
 comes from an earlier release, and stays in English.
 
-Earlier releases keep the key when they pass a history record on, and no digest depends on it.
+No digest of the history depends on the key.
 """
 
 import json

@@ -196,7 +196,7 @@ def merge_node_replies(answers: Mapping[str, Mapping[str, Any]], lines: int, eac
     """Merge the replies of the nodes, each of which was asked for `each` entries, into one reply."""
     reached = {node: answer for node, answer in answers.items() if answer["ok"]}
     # The most advanced clock serves as the common clock. The choice does not affect the order.
-    now_s = max((answer.get("clock", 0.0) for answer in reached.values()), default=0.0)
+    now_s = max((answer["clock"] for answer in reached.values()), default=0.0)
     journals = [_with_common_times(node, answer, now_s) for node, answer in reached.items()]
     # If a node has more entries than it sent, the merged log would have gaps before its first one.
     starts = [node_journal[0][:2] for node_journal in journals if lines > len(node_journal) >= each]
@@ -221,12 +221,9 @@ def merge_node_replies(answers: Mapping[str, Mapping[str, Any]], lines: int, eac
 
 
 def _with_common_times(node: str, answer: Mapping[str, Any], now_s: float) -> list[tuple[float, str, Entry]]:
-    """Return a node's entries with their times on the common clock, which shows `now_s`.
-
-    Earlier versions send no clock.
-    """
+    """Return a node's entries with their times on the common clock, which shows `now_s`."""
     entries = answer["entries"]
-    own = [entry for entry in entries if entry.get("host") == node] if "clock" in answer else []
+    own = [entry for entry in entries if entry.get("host") == node]
     timed = [
         (journal_order.parse_entry_time(entry["time"]), entry["time"], entry)
         for entry in entries

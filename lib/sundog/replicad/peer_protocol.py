@@ -57,7 +57,7 @@ class ServiceRequest:
     manifest: str = ""  # for ROUND, VERIFY and DROP
     stream: WantedStream | None = None
     kept: tuple[str, ...] = ()  # for DROP: the kept datasets that go too
-    # `holds` and `inherited_holds` belong to the manifest, but earlier releases would refuse a manifest with them.
+    # `holds` and `inherited_holds` belong to the manifest, but 0.7.0 expects them here.
     holds: tuple[UserHold, ...] = ()
     inherited_holds: tuple[UserHold, ...] = ()
 

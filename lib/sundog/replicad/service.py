@@ -279,8 +279,7 @@ class ReplicationService:
                 )
             )
         if task.kind is TaskKind.RELEASE:
-            for stage in (task.stage,) if task.stage else (ReleaseStage.BEGIN, ReleaseStage.END):
-                is_retained = self._advance_release(copy, stage)
+            is_retained = self._advance_release(copy, task.stage or ReleaseStage.BEGIN)
             return (TaskOutcome(node, is_retained=is_retained),)
         if task.kind is TaskKind.CHECK_RESTORE:
             with copy.lock:

@@ -116,7 +116,7 @@ class ReplicaTask:
     nodes: tuple[str, ...] = ()
     name: str = ""
     kept: tuple[str, ...] = ()
-    stage: ReleaseStage | None = None  # a coordinator of 0.2.0 names none, and means BEGIN and then END
+    stage: ReleaseStage | None = None  # for RELEASE
 
 
 @dataclass(frozen=True)

@@ -1,6 +1,6 @@
 """Runs spawner_main.py from its byte code. Compiled as a script, that file would leave 0.7 MB more in the process.
 
-After a package upgrade, a running daemon of the previous release may start this file, so it must keep its name.
+After a package upgrade, a running daemon of 0.7.0 may start this file, so it must keep its name.
 """
 
 import sys

@@ -27,8 +27,8 @@ class SingleInstanceLock:
 
     Raises ConfigProblem with the message `taken` and `remedy` if another process holds the lock, and OSError.
 
-    `earlier` is the file that earlier releases locked. Users could open that file, and may still hold a read lock on
-    it. Our own read lock on it excludes a process of such a release, and does not conflict with the users' locks.
+    `earlier` is the file that a witness of an earlier release locks. Users may still hold a read lock on it. Our own
+    read lock excludes such a witness, and does not conflict with the users' locks.
     """
 
     def __init__(self, path: str, taken: str, remedy: str, earlier: str = "") -> None:

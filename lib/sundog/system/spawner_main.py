@@ -11,7 +11,7 @@ with five descriptors: a setup socket, a status socket, and the command's input,
 
 Numbers are four bytes. The spawner itself never waits for a child or a disk: fork(2) returns before exec(2) begins.
 
-After a package upgrade a running daemon of the previous release may start this file: the protocol may only be extended.
+After a package upgrade a running daemon of 0.7.0 may start this file: the protocol may only be extended.
 It runs outside the package. A node has up to three spawners, and each command is a fork of one, so this file imports
 `_signal` and `_socket`: their wrappers would load enum and collections.
 """

@@ -10,7 +10,7 @@ import pytest
 
 from lab.replication.service_nodes import KIB, MIB, Replica, ServiceNode
 from sundog.failfast.server import now
-from sundog.replication.duties import CopyState, FaultCode, TaskKind
+from sundog.replication.duties import CopyState, FaultCode, ReleaseStage, TaskKind
 from sundog.replication.model import PlanRefused, RefusalCode
 from sundog.replication.store import store_name
 
@@ -348,11 +348,12 @@ def test_a_pause_lets_a_user_roll_back_and_a_release_leaves_no_hold_or_snapshot(
     assert read_kept(replica, kept, "mistake") == mistake
     assert replica.begin_task(TaskKind.DISCARD, replica.standby, name=kept)()[0].fault is None
     replica.until(holds)
-    (refused,) = replica.begin_task(TaskKind.RELEASE)()
+    (refused,) = replica.begin_task(TaskKind.RELEASE, stage=ReleaseStage.BEGIN)()
     assert refused.fault.code is FaultCode.BUSY
     for node in replica.nodes:
         node.assign(duties=())
-        assert replica.begin_task(TaskKind.RELEASE, node)()[0].fault is None
+        for stage in (ReleaseStage.BEGIN, ReleaseStage.END):
+            assert replica.begin_task(TaskKind.RELEASE, node, stage=stage)()[0].fault is None
         assert replica.snapshots(node=node) == ["before"]
         assert replica.zfs.read_tree(store_name(replica.name(node=node))).datasets == ()
     replica.mount(replica.name(node=replica.standby))

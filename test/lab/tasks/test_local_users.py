@@ -19,10 +19,6 @@ FOLDERS = f"{RUN} /var/sundog /etc/sundog /var/log/sundog-console /var/sundog-co
 AS_ANN = ["setpriv", "--reuid", "ann", "--regid", "60002", "--clear-groups"]  # the console's group, noaccess
 #: The only paths that users may access. The control socket identifies its caller, and a certificate is public.
 PUBLIC = {f"{RUN}/control": ["connect"], "/etc/sundog/console/certificate.pem": ["read"]}
-READ_LOCK = (
-    "import fcntl, sys; file = open(sys.argv[1]); fcntl.lockf(file, fcntl.LOCK_SH); "
-    "print('held', flush=True); sys.stdin.read()"
-)
 
 MANY_CONNECTIONS = """
 import select, socket, sys
@@ -116,20 +112,9 @@ def test_a_user_cannot_bind_the_port_of_the_heartbeats(site):
     assert "Address already in use" in done.stderr
 
 
-def test_the_modes_of_an_earlier_release_are_corrected_and_a_users_lock_stops_no_restart(site):
-    site.sh("n1", f"cd {RUN}; touch lock; chmod 644 lock boot_id incarnation laid_out; chmod 755 /var/sundog")
-    with site.lab.popen(
-        "n1",
-        [*AS_ANN, "/usr/bin/python3", "-c", READ_LOCK, f"{RUN}/lock"],
-        stdin=subprocess.PIPE,
-        stdout=subprocess.PIPE,
-    ) as holder:
-        try:
-            assert holder.stdout.readline() == b"held\n"
-            site.sh("n1", f"chmod 700 {RUN}")
-            restart_coordinator(site)
-        finally:
-            holder.kill()
+def test_the_modes_that_an_earlier_release_has_left_are_corrected(site):
+    site.sh("n1", f"cd {RUN}; chmod 644 boot_id incarnation laid_out; chmod 755 /var/sundog; chmod 700 .")
+    restart_coordinator(site)
     assert paths_open_to_ann(site) == PUBLIC and site.owner("n1") == "n1"
 
 

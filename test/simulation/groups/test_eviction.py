@@ -38,8 +38,8 @@ def assert_reset_without_a_stop(world: World, owner: str) -> None:
 @pytest.mark.parametrize("later_s", [0.0, 0.25, 0.5])
 @pytest.mark.parametrize("leads", [False, True])
 @pytest.mark.parametrize("shape", SHAPES)
-def test_voter_needs_no_help_that_a_leader_of_an_earlier_release_lacks(shape, leads, later_s, monkeypatch):
-    monkeypatch.setattr(Leadership, "announce_to_evicted", lambda *_: None, raising=False)
+def test_voter_learns_of_its_eviction_without_an_announcement(shape, leads, later_s, monkeypatch):
+    monkeypatch.setattr(Leadership, "announce_to_evicted", lambda *_: None)
     world, owner = with_owner(shape, leads)
     pause_until_failover(world, owner).run(later_s).wire.heal()
     assert_reset_without_a_stop(world, owner)

@@ -224,6 +224,17 @@ def test_a_leader_whose_clock_is_slow_grants_nothing_once_another_can_lead() -> 
     world.run(100)
 
 
+def test_group_only_assumed_active_causes_no_disk_heartbeat() -> None:
+    """n3 is cut off while it stops web. The next run of its coordinator does not know that the stop has ended."""
+    world = three_nodes().disk("d1").disk("d2").group("web", on="n3").settle().run(5).lead_elsewhere("n3")
+    node = world.machines["n3"].node
+    assert node is not None
+    world.ask("move", "web", at=world.leader() or "")
+    world.run(until=lambda: node.ledger.groups["web"].state == "stopping").cut("n3")
+    world.run(until=lambda: not node._agent.active)
+    world.kill_daemon("n3", back_in_s=0.3).run(until=lambda: world.online("web") not in (None, "n3"))
+
+
 def test_request_of_a_restored_host_is_not_mistaken_for_an_earlier_one() -> None:
     """After the restore, the host's incarnations and request numbers repeat."""
     world = three_nodes().group("web", on="n3").settle().run(5).lead_elsewhere("n3")

@@ -18,7 +18,7 @@ TRIALS = [
     (1, 40.0, None, 2.0, "placement"),
     (1, 40.0, None, 2.0, "fences"),
 ]
-#: The wire formats of earlier versions.
+#: These modules read stored sentences, or define encoded replies.
 FROZEN = ("legacy.py", "query_replies.py")
 #: Each cause gets the sentence of another one, which misleads any code that parses it.
 MISLEADING = """

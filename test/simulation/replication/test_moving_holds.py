@@ -69,7 +69,7 @@ def test_a_hold_that_the_new_source_has_not_got_stays(platform):
     assert (holds_on(shop.first), holds_on(shop.second)) == ({"late"}, {"backup"})
 
 
-def test_a_hold_stays_if_the_final_round_came_from_an_earlier_release(platform):
+def test_a_hold_stays_if_the_final_round_listed_no_holds(platform):
     shop = shop_with_hold(platform)
     finish(shop.take_round(is_final=True))
     shop.manifest = replace(shop.manifest, holds=frozenset())

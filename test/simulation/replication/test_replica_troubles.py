@@ -91,7 +91,7 @@ def test_a_usual_round_takes_two_stages_and_one_property():
 
 
 def test_an_offer_that_arrives_after_a_newer_round_changes_nothing(shop):
-    """A source of 0.5.0 or a TCP proxy can deliver an offer that its sender has given up."""
+    """A TCP proxy can deliver an offer that its sender has given up."""
     late = shop.manifest
     shop.first.pool.write(DB)
     shop.sync()

@@ -35,13 +35,6 @@ def to_node(value):
     return ScalarNode(_find_tag(value), value, _MARK, _MARK)
 
 
-class _NoLocations(dict):
-    """An empty table of misplaced keys. The first release takes the table, and later ones a function."""
-
-    def __call__(self):
-        return self
-
-
 def main(library):
     sys.path.insert(0, library)
     load = importlib.import_module("sundog.config.load")
@@ -53,7 +46,7 @@ def main(library):
 
     def find_error(item):
         if isinstance(item, dict):
-            report = shapes.Report("cluster.yaml", _NoLocations())
+            report = shapes.Report("cluster.yaml", dict)
             top.read(to_node(item), report, shapes.TOP)
             return str(report.problems[0]) if report.failed else ""
         try:

@@ -121,7 +121,7 @@ def test_steps_from_a_node_with_clock_skew_fit_into_their_phase():
 
 def test_merged_log_is_truncated_where_one_nodes_entries_would_be_missing():
     answers = {
-        host: {"ok": True, "entries": [{"time": one} for one in times]}
+        host: {"ok": True, "clock": 0.0, "at": 0.0, "entries": [{"time": one} for one in times]}
         for host, times in (("busy", "567"), ("quiet", "18"))
     }
     told = journal_entries.merge_node_replies(answers, 10, 3)
@@ -131,7 +131,8 @@ def test_merged_log_is_truncated_where_one_nodes_entries_would_be_missing():
 def test_merged_log_has_a_nodes_own_entry_instead_of_its_copy_among_the_final_log_lines():
     copy = {"time": "2026-01-05T12:00:19.586Z", "code": "GROUP-BACK", "text": "group db is back", "host": "n1"}
     own = {**copy, "fields": {"away_s": 1.2}}
-    answers = [("n1", {"ok": True, "entries": [own]}), ("n2", {"ok": True, "entries": [copy]})]
+    reply = {"ok": True, "clock": 1_800_000_000.0, "at": 0.0}
+    answers = [("n1", {**reply, "entries": [own]}), ("n2", {**reply, "entries": [copy]})]
     for ordered in (answers, answers[::-1]):
         assert journal_entries.merge_node_replies(dict(ordered), 10, 10)["entries"] == [own]
         journals = [answer["entries"] for _, answer in ordered]

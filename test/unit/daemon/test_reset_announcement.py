@@ -17,7 +17,7 @@ from sundog.failfast.server import FailfastState, listen
 from unit.components import ignore
 
 
-@pytest.mark.parametrize("failfast", ["current", "earlier release", "stalled"])
+@pytest.mark.parametrize("failfast", ["working", "refusing", "stalled"])
 def test_the_announcement_follows_the_acknowledgement(failfast: str) -> None:
     within_s = 0.01 if failfast == "stalled" else 60.0
     effect = AnnounceReset(within_s, (Send("n2", Resetting(within_s)),))
@@ -29,7 +29,7 @@ def test_the_announcement_follows_the_acknowledgement(failfast: str) -> None:
 
         def answer() -> None:
             request, sender = server.recvfrom(100)
-            server.sendto(state.handle_request(request) if failfast == "current" else b"bad " + request, sender)
+            server.sendto(state.handle_request(request) if failfast == "working" else b"bad " + request, sender)
 
         with (
             closing(listen(f"{run}/failfast")) as server,
@@ -58,4 +58,4 @@ def test_the_announcement_follows_the_acknowledgement(failfast: str) -> None:
 
     with tempfile.TemporaryDirectory() as folder:  # short enough for the name of a socket
         asyncio.run(scene(folder))
-    assert sent == ([("n2", True)] if failfast == "current" else [])
+    assert sent == ([("n2", True)] if failfast == "working" else [])

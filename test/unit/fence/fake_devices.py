@@ -2,7 +2,6 @@
 
 import asyncio
 from collections.abc import Coroutine
-from functools import cached_property
 from typing import Any
 
 from sundog.config.model import Cluster, FenceLevel
@@ -69,11 +68,7 @@ class FenceEnvironment:
         self.journal: list[str] = []
         self.tasks: list[Any] = []
         self.needed = True
-
-    @cached_property
-    def done(self) -> "asyncio.Queue[FenceDone]":
-        """Python 3.9 binds a queue to the current loop, so it is created at its first use."""
-        return asyncio.Queue()
+        self.done: asyncio.Queue[FenceDone] = asyncio.Queue()
 
     def fencer(self, name: str = "n9", **callbacks: Any) -> Fencer:
         self.loop = asyncio.get_running_loop()

@@ -35,7 +35,7 @@ def test_group_is_not_assigned_again_to_the_node_that_shuts_down(tmp_path, is_ho
 
 
 @scenario
-def test_host_shuts_down_although_an_earlier_leader_keeps_assigning_its_group(tmp_path, monkeypatch):
+def test_host_shuts_down_although_the_leader_keeps_assigning_its_group(tmp_path, monkeypatch):
     site = boot_on_last_resort(tmp_path)
     monkeypatch.setattr(constraints, "absence_objection", lambda node, nodes: nodes.down.get(node), raising=False)
     site["n1"].shut_down()

@@ -112,7 +112,7 @@ NODE_RETURNED = "node-returned"  # the node rejoined before it was fenced
 NODE_SILENT = "node-silent"  # detail: the duration of the silence
 NODE_OFF = "node-off"  # detail: the proof
 NODE_BARRED = "node-barred"  # detail: the proof that the node cannot write to its disks
-NODE_RESET = "node-reset"  # the node has announced its reset; only in format 3
+NODE_RESET = "node-reset"  # the node has announced its reset
 NODE_REBOOTED = "node-rebooted"
 SPLIT_BRAIN = "split-brain"  # group: the group itself
 

@@ -212,7 +212,7 @@ def _decode_fence_record(values: tuple[str, ...], power_off: tuple[str, ...], ho
 def _decode_fence_findings(ask: Ask) -> requests.RecordFenceFindings:
     """`voters` has five fields of each record, and then three of each `power_off` if there is one.
 
-    From format 7 on, the `host` of each may follow. Anything else is read as no change.
+    The `host` of each may follow. Anything else is read as no change.
     """
     values = ask.voters if len(ask.voters) in (10, 16, 18) else ("",) * 10
     host_before, host_after = values[16:] or ("", "")

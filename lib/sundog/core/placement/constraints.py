@@ -169,7 +169,7 @@ def has_drained_owner(entry: GroupEntry, ledger: Ledger) -> bool:
 def list_obstacles(
     group: Group, of_node: StartFacts, of_owner: StartFacts, ledger: Ledger, is_drain: bool
 ) -> dict[str, _start_outlook.Outlook]:
-    """Return the outages that prevent a planned move. An earlier release would abort the stop for any outage."""
+    """Return the outages that prevent a planned move. 0.7.0 would abort the stop for any outage."""
     if is_drain and supports(ledger.format, Feature.ZONE_FAULTS):
         return _start_outlook.split_outages(group, of_node, of_owner)[0]
     return _start_outlook.list_outages(group, of_node, of_owner)

@@ -24,7 +24,7 @@ from sundog.core.messages.frames import Block, Blocks, Body, Elected, Heartbeat,
 
 
 class FormatGate:
-    """What this node has learnt about the formats of the ledger and of the other nodes."""
+    """Tracks the formats of the ledger and of the other nodes, and decides whether this node must wait."""
 
     def __init__(self, name: str, peers: Membership) -> None:
         self._peers = peers

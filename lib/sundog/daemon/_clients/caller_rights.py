@@ -69,7 +69,7 @@ class CallerDirectory:
 
         Root and the console may act for another user, with the fields `as_user` and `origin`. A person from single
         sign-on may have no account. The request then names the person and the rights, and `as_user` is the console's
-        own account, to which an earlier coordinator gives no rights.
+        own account.
         """
         client = Caller("root", ALL_RIGHTS) if is_root(uid) else await self._look_up(uid)
         is_trusted = is_root(uid) or client.user == CONSOLE_USER

@@ -352,7 +352,7 @@ def _is_gap_due(meter: Meter, now: float) -> bool:
 
 def _close(meter: Meter, sample: Sample, state: State, records: list[Record]) -> Meter:
     """End an outage or a gap where the count has stopped, and enter SERVING or UNPROVEN."""
-    # Earlier releases wait until the record names each check that has failed.
+    # The record names each check that has failed, as well as the current ones.
     passed = {finding.check for finding in meter.findings if finding.check} | {check.name for check in sample.checks}
     ended_at = max(meter.counted_at, meter.began_at)
     meter = _enter(meter, state, sample.now)._replace(edge_at=ended_at, proven_at=ended_at, findings=frozenset())

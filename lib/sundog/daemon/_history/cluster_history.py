@@ -446,7 +446,6 @@ def _find_proof(name: str, before: Ledger, after: Ledger) -> Cause | None:
 def _describe_node_down(name: str, before: Ledger, ledger: Ledger, leaving: Collection[str]) -> Line:
     proof = _find_proof(name, before, ledger)
     if name in leaving:
-        # Earlier versions recognise a planned shutdown by this wording (core/cause/legacy.py).
         text = msg("{name} has left the cluster: its coordinator was ended", name=name)
         cause = codes.SHUTDOWN
     elif ledger_maintenance.find_drain(ledger.maintenance, name) is not None and not must_be_up(ledger.patch, name):

@@ -60,7 +60,7 @@ class SealedCheckpoint:
         return is_saved and (not os.path.isfile(path) or os.path.getsize(path) < self._size)
 
     def resume(self, index: HistoryIndex) -> None:
-        """Handle a stored history that begins after the cut: the file was lost, or an earlier release has run since.
+        """Handle a stored history that begins after the cut: the file was lost, or an earlier release stored it.
 
         An outage that was open at the cut may have ended in between, so it is not continued.
         """

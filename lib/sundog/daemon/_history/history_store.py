@@ -28,7 +28,7 @@ from sundog.messages import msg, strerror
 
 #: The size of the records in one reply to another node.
 PAGE_BYTES = 256 << 10
-#: Its pages have the lines of the sealed checkpoint. It is not among the digests, which earlier releases compare.
+#: Its pages have the lines of the sealed checkpoint. It is not among the digests of the buckets.
 TOTALS_BUCKET = "totals"
 
 

@@ -49,7 +49,7 @@ class VersionSummary(NamedTuple):
         return self.rank() < other.rank()
 
     def rank(self) -> tuple[bool, int, str, bool]:
-        # A node of an earlier release stores the original without `adopted`.
+        # An earlier release may have stored the original without `adopted`.
         return not self.original, self.time, self.change, not self.adopted
 
     def matches_digest(self, digest: str) -> bool:

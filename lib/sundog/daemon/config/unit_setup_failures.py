@@ -90,7 +90,7 @@ class LayoutReports:
     async def wait_for_nodes(self, version: int, only: Collection[str] | None = None) -> list[LayoutFailureRow]:
         """Wait until each node that is up has set up this configuration or failed to. Return the failures.
 
-        A node that does not answer, or runs an earlier release, is left out. `only` limits which other nodes are asked.
+        A node that does not answer is left out. `only` limits which other nodes are asked.
         """
         others = [node for node in self._peers.up() if only is None or node in only]
         own, answers = await asyncio.gather(

@@ -98,7 +98,7 @@ async def _was_rolled_back(daemon: PastVersionContext, version: int) -> bool:
 async def _nodes_removed_after(daemon: PastVersionContext, version: int) -> list[str]:
     """Return the nodes being removed if `version` is the intermediate step of a removal, and otherwise [].
 
-    Earlier versions of Sundog remove a node with two configurations.
+    The stored versions may include a removal from before format 3, which took two configurations.
     """
     try:
         step = (await get_configuration(daemon, version))["source"]

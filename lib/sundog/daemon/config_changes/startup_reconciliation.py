@@ -165,7 +165,7 @@ class StartupReconciler:
         """Return whether the configuration in that node's ledger takes precedence over this node's files."""
         daemon = self.daemon
         own = daemon.rollout.cluster
-        version = peer.get("config_version", 0)  # missing if the node is silent, or has an earlier release
+        version = peer.get("config_version", 0)  # missing if the node is silent
         if version < max(1, daemon.node.ledger.config_version):
             return False
         if own.digest in (peer["config_digest"], peer["local_digest"]):

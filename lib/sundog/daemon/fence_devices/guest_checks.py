@@ -1,7 +1,7 @@
 """Gathers the UUIDs of the nodes and of the guests that their fence devices control.
 
 A node that must be fenced can no longer be asked, so each node stores its own UUID in the ledger. Until it has done so,
-as before format 5, its last health report counts.
+its last health report counts.
 """
 
 import contextlib

@@ -21,25 +21,21 @@ class MonitordLiveness:
         self._clock = clock
         self.is_connected = False
         self._last_contact_at: float | None = None
-        self._sends_keepalives = False  # an earlier version does not
         self._checked_at: dict[str, float] = {}  # by GROUP.NAME
 
     def set_connected(self, is_connected: bool) -> None:
         self.is_connected = is_connected
-        self._sends_keepalives = False
         self._checked_at = {}
         if is_connected:
             self._last_contact_at = self._clock()
 
     def record_keepalive(self, checked: Iterable[str]) -> None:
         self._last_contact_at = self._clock()
-        self._sends_keepalives = True
         self._checked_at.update(dict.fromkeys(checked, self._last_contact_at))
 
     def record_result(self, group: str, name: str) -> None:
         """Record a changed result, which arrives ahead of the next keepalive."""
-        if self._sends_keepalives:
-            self._checked_at[f"{group}.{name}"] = self._clock()
+        self._checked_at[f"{group}.{name}"] = self._clock()
 
     @property
     def age_s(self) -> float | None:
@@ -52,7 +48,7 @@ class MonitordLiveness:
 
     def add_age(self, group: str, name: str, row: dict[str, Any]) -> dict[str, Any]:
         """Add the age of the result to a row of the status. The results of a hung monitord become unknown."""
-        if not self._sends_keepalives or row["state"] == OFF:
+        if not self.is_connected or row["state"] == OFF:
             return row
         checked_at = self._checked_at.get(f"{group}.{name}")
         row = {**row, "age_s": None if checked_at is None else round(self._clock() - checked_at, 1)}

@@ -44,7 +44,7 @@ def decisive_checks(group: Group) -> set[str]:
 def run_fields(online: OnlineRun) -> Plain:
     """Return the run numbers of a group.
 
-    `run` also grows with each SMF restart, because an earlier monitord reads only that.
+    `run` is the highest. After an SMF restart, `first_run` is that of the group and `again` has those of the resources.
     """
     fields: dict[str, object] = {"run": max([online.run, *online.restart_runs.values()])}
     if online.restart_runs:

@@ -118,7 +118,7 @@ async def fetch_history(call: ClientCall, node: str) -> Answer:
 async def sum_outages(call: SharedCall, here: bool) -> Answer:
     """Return the outage totals of the groups.
 
-    If the history has gaps, take the highest figures of a few other nodes, which may run an earlier version.
+    If the history has gaps, take the highest figures of a few other nodes.
     """
     local = await call.daemon.child_runner.call(
         "sundog.incident.downtime_statistics:read_outages", folder=_journal_directory(call)
@@ -130,7 +130,7 @@ async def sum_outages(call: SharedCall, here: bool) -> Answer:
         for window, groups in reply.get("outages", {}).items():
             for group, peer_totals in groups.items():
                 totals = sums.setdefault(window, {}).setdefault(group, {})
-                # An earlier release never marks a lower bound, and rounds to tenths of a second.
+                # A node with the same figures may have the same gap. Less than a tenth of a second is no difference.
                 has_seen_more = any(round(peer_totals[key], 1) > round(totals.get(key, 0), 1) for key in peer_totals)
                 totals.update({key: max(figure, totals.get(key, 0)) for key, figure in peer_totals.items()})
                 if has_seen_more and not peer_totals.get("at_least") and peer_totals.items() <= totals.items():
@@ -146,7 +146,7 @@ async def sum_outages(call: SharedCall, here: bool) -> Answer:
 async def build_timeline(call: ClientCall, group: str, moves: int, here: bool) -> Answer:
     """Return the failovers and switchovers of a group.
 
-    If the history has gaps, the missing ones are taken from a few other nodes, which may run an earlier version.
+    If the history has gaps, the missing ones are taken from a few other nodes.
     """
     check_range("moves", moves, 1, 1000)
     codes = ("GROUP-ONLINE", "GROUP-STOPPED", "GROUP-ANSWERS")

@@ -6,11 +6,13 @@ from collections.abc import Callable
 
 from sundog import platforms, runtime
 from sundog.failfast import sockets
-from sundog.failfast.server import RECORDED, REQUESTED, MappedDeadline
+from sundog.failfast.server import REQUESTED, MappedDeadline
 from sundog.messages import msg, strerror
 from sundog.system import host_speed
 
 _RETRY_S = 0.25
+#: The failfast of 0.7.0 discards the record at REQUESTED unless the ID of an `arm` begins with this.
+_ID_PREFIX = "r"
 #: A shorter silence is not logged: failfast starts together with the coordinator, and an upgrade restarts it.
 SILENT_AFTER_S = 5.0
 
@@ -91,7 +93,7 @@ class DeadlineKeeper:
     def set_final(self, within_s: float) -> bool:
         """Have failfast reset this host within `within_s`, whatever this or a later coordinator asks of it.
 
-        Block for at most that time, and return whether failfast has acknowledged. That of an earlier release refuses.
+        Block for at most that time, and return whether failfast has acknowledged.
         """
         at = self.loop.time() + within_s
         self._read_replies()
@@ -148,7 +150,7 @@ class DeadlineKeeper:
         is_armed = self.at not in (None, float("inf"))
         # The record never disarms failfast for good, because a later coordinator may not know it.
         self._requested.set(self.at if is_armed else self.loop.time() + SILENT_AFTER_S)
-        message = f"arm {RECORDED}{self._id} {self.at:.6f}" if is_armed else f"disarm {RECORDED}{self._id}"
+        message = f"arm {_ID_PREFIX}{self._id} {self.at:.6f}" if is_armed else f"disarm {_ID_PREFIX}{self._id}"
         try:
             self._sock.sendto(message.encode(), self.peer)
         except OSError as error:
@@ -190,7 +192,7 @@ class DeadlineKeeper:
                 fields = self._sock.recv(256).split()
             except BlockingIOError:
                 return
-            if fields == [b"ok", f"{RECORDED}{self._id}".encode()]:
+            if fields == [b"ok", f"{_ID_PREFIX}{self._id}".encode()]:
                 self._handle_acknowledgement()
             elif fields[1:2] == [b"final"]:
                 self._is_final = fields[0] == b"ok"

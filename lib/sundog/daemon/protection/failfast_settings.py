@@ -1,14 +1,11 @@
 """Sends failfast its settings other than the lease deadline, and repeats each until it is acknowledged.
 
-The settings are the expiry action (reset, panic or halt), the watchdog, and the deadline of the node's shutdown. An
-earlier failfast refuses these messages but still holds the lease deadline; that is logged once.
+The settings are the expiry action (reset, panic or halt), the watchdog, and the deadline of the node's shutdown.
 """
 
 import asyncio
 from collections.abc import Callable
 
-from sundog import platforms
-from sundog._cautions import after_drain
 from sundog.config.model import Protection, Watchdog
 from sundog.daemon.tasks import next_aligned
 from sundog.messages import msg
@@ -43,7 +40,6 @@ class FailfastSettings:
         self._wanted: dict[str, str] = {"expiry": Protection().expiry, "watchdog": "off", "stop": "none"}
         self._acknowledged: dict[str, str] = {}  # the acknowledged settings
         self._pending: dict[str, tuple[str, str]] = {}  # id -> verb, value
-        self._is_old_version = False
         self._count = 0
         self._started_at = loop.time()
         self._timer: asyncio.TimerHandle | None = None
@@ -122,9 +118,7 @@ class FailfastSettings:
             return
         self.replied_at = self.loop.time()
         if fields[0] == "bad":
-            # The refusal quotes the request: BAD VERB ID.
-            self._handle_refusal(fields[2] if len(fields) > 2 else "")
-            return
+            return  # the setting stays unacknowledged
         verb, value = self._pending.pop(fields[1], ("", ""))
         if verb == "state":
             self._handle_state(dict(word.split("=", 1) for word in fields[2:] if "=" in word))
@@ -135,27 +129,9 @@ class FailfastSettings:
                     changed.set_result(None)
             self._changed.clear()
 
-    def _handle_refusal(self, name: str) -> None:
-        if self._pending.pop(name, None) is not None and not self._is_old_version:
-            self._is_old_version = True
-            commands = platforms.current().commands
-            restart = commands.restart(commands.short_daemon_name("failfast"))
-            self.log(
-                "FAILFAST-OLD",
-                "warning",
-                after_drain(
-                    msg(
-                        "failfast is of an earlier version: it holds the lease deadline, but does not support "
-                        "panic, the watchdog or a shutdown timeout; run '{restart}'",
-                        restart=restart,
-                    )
-                ),
-            )
-
     def _handle_state(self, state: dict[str, str]) -> None:
         before = self.state
         self.state = state
-        self._is_old_version = False
         if state.get("pid") != before.get("pid"):
             # This is a new failfast process, which knows only its deadlines.
             known = self._acknowledged

@@ -2,7 +2,6 @@
 
 from collections.abc import Callable
 
-from sundog.core.member._gaps import WINDOW_S
 from sundog.core.member.membership import NEVER
 from sundog.core.member.reachability import Contact, Contacts
 from sundog.daemon.coordinator_interface import Coordinator
@@ -13,8 +12,6 @@ from sundog.system import host_speed
 
 _REPLY_TIMEOUT_S = 3.0
 _REPLY_LIFETIME_S = 6.0
-#: Earlier versions list no links. Their preflight keeps a group away while their own link is down.
-_UNLISTED_LINK = {LINK: Contact(0.0, WINDOW_S)}
 
 
 class PeerContacts:
@@ -47,7 +44,7 @@ class PeerContacts:
         found = self._list_entries(key)
         if not key.startswith(LINK_PREFIX):
             return found
-        return {node: found[node] or steady or _UNLISTED_LINK for node, steady in self._list_entries(LINK).items()}
+        return {node: found[node] or steady for node, steady in self._list_entries(LINK).items()}
 
     def _list_entries(self, key: str) -> dict[str, Contacts]:
         in_notes = self._daemon.node.disk_relay.list_peer_contacts(self._daemon.loop.time(), key)
@@ -68,5 +65,5 @@ class PeerContacts:
 
 
 def _read_contact(row: Answer) -> Contact:
-    changes_s = tuple(row.get("changes_s", ()))
+    changes_s = tuple(row["changes_s"])
     return Contact(row["last_s"], row["first_s"], row["is_router"], row["silent_after_s"], changes_s)

@@ -234,7 +234,7 @@ def _without_node(detail: str, node: str) -> str:
 
 
 def _strip_legacy_node(detail: str, node: str) -> str:
-    """Remove the node's name from a detail that has arrived without its arguments, as before format 4."""
+    """Remove the node's name from a detail that has arrived as plain text, without its arguments."""
     return detail.removeprefix(f"{node}: ")
 
 

@@ -232,7 +232,7 @@ class StandbyProbes:
                 if is_due or (epoch, facts) != (entry.epoch, self.trust.facts(key)):
                     await self._ask_owner(group, resource, entry, run=False)
         except SundogError:
-            pass  # the owner is down or runs an earlier version; the next check tries again
+            pass  # the owner is down; the next check tries again
         finally:
             self._comparing.discard(key)
 

@@ -4,8 +4,6 @@ A handshake fits into small packets, so it succeeds on a path that drops large o
 frames between hosts that use them. After a timeout, a client therefore tries that address last, and tests the node's
 addresses in the background: it sends ECHO, which the server returns. If that times out although the server still sends
 its short challenge, the address is lossy. It is tested again until ECHO returns.
-
-A server of an earlier release answers ECHO with a short refusal, so only the direction towards it is tested.
 """
 
 import threading

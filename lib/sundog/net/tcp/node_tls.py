@@ -1,10 +1,9 @@
 """Upgrades a TCP connection between two nodes to TLS, authenticated by the cluster key.
 
-As in earlier versions, the server first sends a 32-byte challenge. The first half is a nonce. The second half is
-derived from the nonce and the cluster key, and signals TLS support. A node of an earlier version treats all 32 bytes as
-its usual challenge, and is served as before.
+The server first sends a 32-byte challenge. The first half is a nonce. The second half is derived from the nonce and the
+cluster key, and signals TLS support.
 
-A current node requests TLS with a first proof of the key, so that an unauthenticated client cannot make the server run
+The client requests TLS with a first proof of the key, so that an unauthenticated client cannot make the server run
 a handshake. The certificate lasts only as long as the process. Each side proves that it has the key with a proof that
 covers the certificate that it sees, which rules out a man in the middle.
 """

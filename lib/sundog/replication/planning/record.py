@@ -5,7 +5,7 @@ A longer section is split over further properties, in one of two slots. A change
 head does not name, so a crash leaves either the old record or the new one. A usual round changes only the head.
 
 The record also lists the *local* snapshots: those that a user took on this host while it was a standby. They stay
-through every change of the role. Releases up to 0.5.0 read and write only the first four sections.
+through every change of the role. A record that 0.5.0 or an earlier release has stored has only four sections.
 """
 
 from __future__ import annotations

@@ -9,7 +9,7 @@ because it usually means that a server has died. The configuration does not tell
   it is a server on every node. Until then, it is a one-shot also on nodes that were installed later.
 
 Such a start leaves an idle placeholder process in the contract. The instance then stays online without a change of its
-definition, even under a coordinator of 0.1.0 that has not been restarted yet.
+definition.
 """
 
 import shlex

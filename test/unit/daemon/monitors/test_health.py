@@ -314,7 +314,7 @@ def test_smf_restart_resets_only_the_affected_checks(world: World) -> None:
     world.watched.reset_checks("web", "db")
     world.watched.record_start("web", "")  # the group's own instance follows
     web = world.watched.check_list()["groups"]["web"]
-    assert web["run"] > run == web["first_run"]  # a monitord that knows only `run` resets all checks
+    assert web["run"] > run == web["first_run"]
     assert web["again"] == {"db": web["run"], "page": web["run"]}
     assert world.states() == {"data": "good", "db": "waiting", "log": "off"}
     assert world.watched.monitor_rows(world.track.group)["page"]["state"] == "waiting"
@@ -385,6 +385,7 @@ def test_status_shows_the_results_and_a_missing_monitord(world: World) -> None:
                 "state": "good",
                 "said": "serves well",
                 "for_s": 7.0,
+                "age_s": 0.0,
             }
 
     run_in_virtual_time(scene())

@@ -57,7 +57,7 @@ def test_processes_are_located_only_if_they_are_the_servers(resources, monitor, 
 def test_host_name_counts_as_the_address_to_which_it_has_led(keys, addresses, is_own):
     group = read_group([ADDRESS, SERVER], f"type: tcp, host: db.example.com, port: 1, resource: server{keys}")
     location = locate_processes(FakeManager(), group, group.monitors[0])
-    assert list(location) == ["named_server"]  # an earlier monitord finds no processes
+    assert list(location) == ["named_server"]
     spec = parse_spec({**monitor_spec(group.monitors[0]), **location})
     assert spec.can_be_inspected and spec.is_own_server(addresses) == is_own
 

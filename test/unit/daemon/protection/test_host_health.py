@@ -260,12 +260,11 @@ def test_slow_reply_counts():
     ordered(run)
 
 
-def test_old_failfast_is_logged_once():
+def test_a_refused_setting_is_not_acknowledged():
     async def run(orders, peer):
         for _ in range(3):
             orders.poll()
             peer.answers(orders, bad=True)
-        assert peer.told == ["FAILFAST-OLD"]
         assert not await orders.wait_for_acknowledgement(0.01)
 
     ordered(run)

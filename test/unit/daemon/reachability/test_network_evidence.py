@@ -6,8 +6,6 @@ from contextlib import ExitStack
 import pytest
 
 from sundog.core.ledger import formats
-from sundog.core.member.reachability import Contact
-from sundog.daemon.reachability._links import LinkTracker
 from virtual.cabling import BOTH, Cabling
 from virtual.cluster import run_cluster
 
@@ -92,20 +90,6 @@ def test_pulled_cable_moves_the_group_within_seconds(play, source, has_router, w
         assert cluster.is_online("web", "n2")
 
     play(scene, source, has_router)
-
-
-def test_standby_of_an_earlier_version_takes_over_from_a_pulled_cable(play, monkeypatch):
-    def read_as_released(row):
-        return Contact(row["last_s"], row["first_s"], row["is_router"], row["silent_after_s"])
-
-    async def scene(cluster, cabling):
-        with cabling.pull_cables("n1"):
-            await cluster.until(lambda: is_active(cluster, "db", "n2"), 5)
-
-    list_contacts = LinkTracker.list_contacts
-    monkeypatch.setattr(LinkTracker, "list_contacts", lambda links: list_contacts(links) if links.troubled else {})
-    monkeypatch.setattr("sundog.daemon.reachability._peer_contacts._read_contact", read_as_released)
-    play(scene)
 
 
 def test_link_that_negotiates_again_moves_nothing(play):

@@ -64,7 +64,6 @@ def test_of_equal_copies_the_preferred_node_is_chosen():
         pytest.param(standby((1, 90)), source((2, 0), (1, 50)), id="the old timeline went on"),
         pytest.param(source((1, 50)), standby((1, 60)), id="the source's pool was restored"),
         pytest.param(source((1, 50)), source((2, 50)), id="unrelated"),
-        pytest.param(source(created=102), source(), id="an earlier version"),
     ],
 )
 def test_copies_that_cannot_be_ordered_need_a_named_node(first, second):

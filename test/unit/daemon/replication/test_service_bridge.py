@@ -1,6 +1,5 @@
 """What the coordinator makes of the service's reports and of removed replicas, without a cluster."""
 
-import asyncio
 import json
 from concurrent.futures import Future
 from dataclasses import replace
@@ -24,10 +23,7 @@ def build_bridge(tmp_path, name):
     daemon.node.ledger = Ledger()
     daemon.loop.time.return_value = 0.0
 
-    async def build():  # Python 3.9 creates an event only in a loop
-        return ReplicationBridge(daemon, lambda _: None, str(tmp_path / name))
-
-    bridge = asyncio.run(build())
+    bridge = ReplicationBridge(daemon, lambda _: None, str(tmp_path / name))
     bridge.set_orders(mock.Mock(orders=()))
     return daemon, bridge
 

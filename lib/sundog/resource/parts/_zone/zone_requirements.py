@@ -29,7 +29,7 @@ MAX_PATHS = 8  # limited because the paths are stored in the ledger
 def describe_requirements(host: Host, zone: Zone, text: str) -> str:
     """Return the zone's requirements as one line. Raises CommandFailed.
 
-    The line has the release, paths and datasets. Earlier releases skip the rest: links, files and core packages.
+    The line has the release, paths and datasets, and then the links, files and core packages.
     """
     rules = get_brand(zone.brand)
     version = os_release.read_release(host.run) if rules.packaged else ANY_RELEASE
