@@ -8,7 +8,8 @@ from simulation.hardware.network import LinkQuality
 from simulation.scenarios import backup, three_nodes
 from simulation.world import World
 from simulation.world_builder import with_group
-from sundog.core.messages import effects
+from sundog.core.disk_relay import DiskRelay
+from sundog.core.messages import effects, events
 from sundog.core.messages.frames import Body, Told
 
 
@@ -224,13 +225,16 @@ def test_a_leader_whose_clock_is_slow_grants_nothing_once_another_can_lead() -> 
     world.run(100)
 
 
-def test_group_only_assumed_active_causes_no_disk_heartbeat() -> None:
-    """n3 is cut off while it stops web. The next run of its coordinator does not know that the stop has ended."""
-    world = three_nodes().disk("d1").disk("d2").group("web", on="n3").settle().run(5).lead_elsewhere("n3")
-    node = world.machines["n3"].node
+def test_group_only_assumed_active_causes_no_disk_heartbeat(monkeypatch: pytest.MonkeyPatch) -> None:
+    """web fails to start on n3, which is cut off. The next run of its coordinator does not know of the stop."""
+    monkeypatch.setattr(DiskRelay, "read_notes", lambda *_: [])  # no frames pass the disks, as with many nodes
+    world = three_nodes().disk("d1").disk("d2").group("web", on="n2", nodes=("n2", "n3", "n1"))
+    machine = world.settle().run(5).lead_elsewhere("n3").machines["n3"]
+    node = machine.node
     assert node is not None
-    world.ask("move", "web", at=world.leader() or "")
-    world.run(until=lambda: node.ledger.groups["web"].state == "stopping").cut("n3")
+    world.ask("move", "web", "n3", at=world.leader() or "")
+    world.run(until=lambda: node._agent.active).cut("n3")
+    machine.handle_event(events.Activated("web", node.ledger.groups["web"].epoch, False, "the start failed"))
     world.run(until=lambda: not node._agent.active)
     world.kill_daemon("n3", back_in_s=0.3).run(until=lambda: world.online("web") not in (None, "n3"))
 
