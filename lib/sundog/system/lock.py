@@ -9,7 +9,6 @@ import fcntl
 import os
 import threading
 from collections.abc import Iterator
-from typing import BinaryIO
 
 from sundog.errors import ConfigProblem
 
@@ -26,35 +25,22 @@ class SingleInstanceLock:
     """A lock that allows only one instance of a program. It is held from construction until `close`.
 
     Raises ConfigProblem with the message `taken` and `remedy` if another process holds the lock, and OSError.
-
-    `earlier` is the file that a witness of an earlier release locks. Users may still hold a read lock on it. Our own
-    read lock excludes such a witness, and does not conflict with the users' locks.
     """
 
-    def __init__(self, path: str, taken: str, remedy: str, earlier: str = "") -> None:
-        self._files: list[BinaryIO] = []
+    def __init__(self, path: str, taken: str, remedy: str) -> None:
+        self._file = os.fdopen(os.open(path, os.O_RDWR | os.O_CREAT, 0o600), "rb")
         try:
-            self._lock(os.open(path, os.O_RDWR | os.O_CREAT, 0o600), fcntl.LOCK_EX, taken, remedy)
-            if earlier and os.path.exists(earlier):
-                self._lock(os.open(earlier, os.O_RDONLY), fcntl.LOCK_SH, taken, remedy)
-        except (OSError, ConfigProblem):
-            self.close()
-            raise
-
-    def _lock(self, descriptor: int, kind: int, taken: str, remedy: str) -> None:
-        self._files.append(os.fdopen(descriptor, "rb"))
-        if os.fstat(descriptor).st_mode & 0o077:
-            os.fchmod(descriptor, 0o600)
-        try:
-            fcntl.lockf(descriptor, kind | fcntl.LOCK_NB)
+            if os.fstat(self._file.fileno()).st_mode & 0o077:
+                os.fchmod(self._file.fileno(), 0o600)
+            fcntl.lockf(self._file, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except OSError as error:
+            self.close()
             if error.errno in _LOCK_BUSY_ERRNOS:
                 raise ConfigProblem(taken, remedy) from None
             raise
 
     def close(self) -> None:
-        for file in self._files:
-            file.close()
+        self._file.close()
 
 
 def has_instance(path: str) -> bool:

@@ -100,7 +100,6 @@ class WitnessServer:
                 os.path.join(directory, ".witness.lock"),
                 f"another witness serves {directory}",
                 "stop it, or give each witness.yaml its own directory",
-                os.path.join(directory, ".lock"),
             )
         except OSError as error:
             raise StoreFailed(

@@ -45,14 +45,10 @@ def test_on_solaris_another_thread_is_kept_out_and_does_not_release_the_lock(tmp
         assert held and tries() == (False, True)
 
 
-def test_the_lock_of_an_earlier_release_counts_and_a_users_read_lock_on_it_does_not(tmp_path):
-    earlier = tmp_path / "earlier"
-
-    def only_one():
-        return closing(lock.SingleInstanceLock(str(tmp_path / "lock"), "another one runs", "", str(earlier)))
-
-    with other_process(earlier, fcntl.LOCK_EX) as held, pytest.raises(ConfigProblem):
+def test_second_instance_is_refused_and_the_lock_file_becomes_private(tmp_path):
+    path = tmp_path / "lock"
+    with other_process(path, fcntl.LOCK_EX) as held, pytest.raises(ConfigProblem):
         assert held
-        only_one()
-    with other_process(earlier, fcntl.LOCK_SH) as held, only_one():
-        assert held and {path.stat().st_mode & 0o777 for path in tmp_path.iterdir()} == {0o600}
+        lock.SingleInstanceLock(str(path), "another one runs", "")
+    with closing(lock.SingleInstanceLock(str(path), "another one runs", "")):
+        assert path.stat().st_mode & 0o777 == 0o600

@@ -114,7 +114,7 @@ class HealthAggregator:
         self._reports.update(reports)
         for name, entry in self._daemon.node.ledger.groups.items():
             received = reports.get(entry.owner or "")
-            verdict = (received.report.verdicts or {}).get(name) if received else None
+            verdict = received.report.verdicts.get(name) if received else None
             if received is None or (verdict and verdict.cause.code == NODE_REBOOTED):
                 continue
             proofs = self._proofs[name] = {key: (*old[:3], False) for key, old in self._proofs.get(name, {}).items()}
