@@ -41,10 +41,11 @@ def pytest_configure(config: pytest.Config) -> None:
 
     from lab import isolation
     from lab.journals import JournalReporter
-    from runner import selection, workers
+    from runner import processor_time, selection, workers
 
     config.pluginmanager.register(isolation)
     config.pluginmanager.register(JournalReporter())
+    config.pluginmanager.register(processor_time)
     config.pluginmanager.register(selection)
     config.pluginmanager.register(workers)
     # The duration of an example depends more on the machine's load than on the code.
@@ -87,13 +88,16 @@ def pytest_make_collect_report(collector: pytest.Collector) -> Generator[None, A
 
 @pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Order the tests by `ORDER`, and give the lab tests a longer default timeout.
+    """Order the tests by `ORDER`, give the lab tests a longer default timeout, and let --timeout lengthen any.
 
     Long tests run first and short ones last, which keeps every worker busy to the end.
     """
+    least_s = config.getoption("timeout", None) or 0
     for item in items:
-        if HERE / "lab" in item.path.parents and item.get_closest_marker("timeout") is None:
-            item.add_marker(pytest.mark.timeout(LAB_TIMEOUT_S))
+        marker = item.get_closest_marker("timeout")
+        if marker or HERE / "lab" in item.path.parents:
+            own_s = marker.args[0] if marker else LAB_TIMEOUT_S
+            item.add_marker(pytest.mark.timeout(own_s and max(own_s, least_s)), append=False)
     seed = config.getoption("--shuffle")
     if seed is not None:
         items.sort(key=lambda item: shuffle_key(item, seed))

@@ -6,25 +6,25 @@ import signal
 import subprocess
 import sys
 import tempfile
+import time
 from pathlib import Path
 from typing import NoReturn
 
+from runner.full_tier import plan_stages, run_full
 from runner.machine import find_lab_obstacle
-from runner.merged_report import FILE_NAME, MergeError, PartReport, find_clean_commit, is_shallow_clone, merge_reports
+from runner.merged_report import (
+    MergeError,
+    PartReport,
+    find_clean_commit,
+    is_shallow_clone,
+    read_report,
+    read_whole_run,
+)
 from runner.parts import WHOLE, Part, parse_part
 from runner.results import Result, format_summary, has_failure
+from runner.seeds import run_new_seeds
 from runner.stages import Run
-from runner.tiers import (
-    PYTEST,
-    PYTHON,
-    has_only_tier_options,
-    run_default,
-    run_full,
-    run_new_seeds,
-    run_quick,
-    run_slow,
-    run_unit,
-)
+from runner.tiers import PYTEST, PYTHON, has_only_tier_options, run_default, run_quick, run_slow, run_unit
 from source_tree import TOP
 
 REPORTS = Path("build/test")
@@ -47,27 +47,45 @@ def run_pytest_alone(arguments: list[str]) -> NoReturn:
 
 
 def print_merged_report(directories: list[Path]) -> int:
-    """Print the result of the full tier from the reports of its parts, and return the exit status."""
-    try:
-        commit, results = merge_reports(directories or sorted(REPORTS.glob("part-*-of-*")))
-    except MergeError as error:
-        print(f"test/run: {error}", file=sys.stderr)
-        return 2
-    print(format_summary(f"full at {commit[:12]}", results))
+    """Print the full tier's result from the reports of its parts, and return the exit status. Raises MergeError."""
+    reports = read_whole_run(directories or sorted(REPORTS.glob("part-*-of-*")))
+    results = [result for report in reports for result in report.list_results()]
+    races = [name for report in reports for name in report.races]
+    print(format_summary(f"full at {str(reports[0].commit)[:12]}", results, races))
     return int(has_failure(results))
 
 
-def run_full_and_report(run: Run, options: list[str], part: Part) -> None:
-    """Run a part, and leave the report that --merge reads."""
-    (run.reports / FILE_NAME).unlink(missing_ok=True)
-    commit = find_clean_commit()
-    run_full(run, options, part)
-    if commit != find_clean_commit():
-        commit = None
+def run_full_and_report(run: Run, options: list[str], part: Part, is_rerun: bool) -> list[str]:
+    """Run a part, or the stages that its last run has not passed. Return the tests that have needed a rerun.
+
+    The report that --merge reads is written after each stage. Raises MergeError.
+    """
+    planned = plan_stages(part, options)
     has_other_examples = any(word.startswith("--hypothesis-profile") for word in options)
     has_selection = has_other_examples or not has_only_tier_options(options) or os.environ.get("PYTEST_ADDOPTS")
-    has_all_tests = not has_selection and not is_shallow_clone()
-    PartReport(part, commit, has_all_tests, run.results).write(run.reports)
+    names = [stage.name for stages in planned.values() for stage in stages]
+    report = PartReport(part, find_clean_commit(), not has_selection and not is_shallow_clone(), names)
+    if is_rerun:
+        earlier = read_report(run.reports)
+        if not (report.commit and report.commit == earlier.commit and report.has_all_tests and earlier.has_all_tests):
+            raise MergeError("--rerun needs the unchanged commit of the last run, and all its tests; leave it out")
+        report = earlier
+    passed = report.list_passed()
+    run.results += [result for name in passed for result in report.stages[name]]
+
+    def record_stage(name: str, results: list[Result]) -> None:
+        report.add_stage(name, results)
+        if report.commit != find_clean_commit():
+            report.commit = None
+        report.write(run.reports)
+
+    report.write(run.reports)
+    run.listeners.append(record_stage)
+    began = time.monotonic()
+    run_full(run, planned, passed)
+    print(f"test/run: {len(report.list_passed())} of {len(names)} stages have passed", end="")
+    print(f"; this run took {(time.monotonic() - began) / 60:.0f} minutes")
+    return report.races
 
 
 def is_test_path(word: str) -> bool:
@@ -81,7 +99,10 @@ def parse_arguments() -> tuple[argparse.Namespace, list[str]]:
     for tier in ("quick", "unit", "slow", "full", "new-seeds", "merge"):
         tiers.add_argument(f"--{tier}", dest="tier", action="store_const", const=tier, default="default")
     parser.add_argument("--part", type=parse_part, metavar="K/N")
+    parser.add_argument("--rerun", action="store_true")
     chosen, options = parser.parse_known_args()
+    if chosen.rerun and chosen.tier != "full":
+        parser.error("--rerun needs --full, as in: test/run --full --rerun")
     if chosen.part and chosen.tier not in ("full", "new-seeds"):
         parser.error(f"--part needs --full or --new-seeds, as in: test/run --full --part {chosen.part}")
     # Every stage gets the options, so these would put tests into the wrong stages.
@@ -107,9 +128,8 @@ def choose_report_directory(tier: str, part: Part) -> Path:
     return REPORTS / tier
 
 
-def main() -> int:
-    chosen, options = parse_arguments()
-    del os.environ["PYTHONPATH"]
+def run_chosen(chosen: argparse.Namespace, options: list[str]) -> int:
+    """Return the exit status. Raises MergeError."""
     if chosen.tier == "merge":
         return print_merged_report([Path(word) for word in options])
     if chosen.tier == "default" and not has_only_tier_options(options):
@@ -121,22 +141,33 @@ def main() -> int:
     signal.signal(signal.SIGTERM, run.note_signal)
     if signal.getsignal(signal.SIGHUP) != signal.SIG_IGN:
         signal.signal(signal.SIGHUP, run.note_signal)
+    races = []
     if chosen.tier == "quick":
         run_quick(run, options)
     elif chosen.tier == "unit":
         run_unit(run, options)
     elif chosen.tier == "slow":
         run_slow(run, options)
-        if all(result == Result("packages", "passed", result.seconds) for result in run.results):
+        if all((result.name, result.outcome) == ("packages", "passed") for result in run.results):
             run.results.append(Result("no test was selected", "failed"))
     elif chosen.tier == "full":
-        run_full_and_report(run, options, part)
+        races = run_full_and_report(run, options, part, chosen.rerun)
     elif chosen.tier == "new-seeds":
         run_new_seeds(run, part)
     else:
         run_default(run, options)
-    print(format_summary(f"{chosen.tier} {part}" if chosen.part else chosen.tier, run.results))
+    print(format_summary(f"{chosen.tier} {part}" if chosen.part else chosen.tier, run.results, races))
     return 128 + run.interrupted_by if run.interrupted_by else int(has_failure(run.results))
+
+
+def main() -> int:
+    chosen, options = parse_arguments()
+    del os.environ["PYTHONPATH"]
+    try:
+        return run_chosen(chosen, options)
+    except MergeError as error:
+        print(f"test/run: {error}", file=sys.stderr)
+        return 2
 
 
 if __name__ == "__main__":

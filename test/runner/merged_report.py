@@ -3,11 +3,11 @@
 import json
 import subprocess
 from collections.abc import Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
 from runner.parts import Part
-from runner.results import Result
+from runner.results import Result, has_failure
 from source_tree import TOP
 
 FILE_NAME = "report.json"
@@ -17,15 +17,33 @@ class MergeError(Exception):
     """The reports are not those of one whole run. The text says what to do."""
 
 
-@dataclass(frozen=True)
+@dataclass
 class PartReport:
     part: Part
-    commit: str | None  # None unless the checkout was exactly this commit before and after the run
+    commit: str | None  # None unless the checkout was exactly this commit at the start, and whenever a stage ended
     has_all_tests: bool  # False if options of pytest or a shallow clone may have left tests out
-    results: Sequence[Result]
+    planned: list[str]  # the names of all stages of the part
+    stages: dict[str, list[Result]] = field(default_factory=dict)  # the last results of those that have ended
+    races: list[str] = field(default_factory=list)  # the tests that have failed, and then passed on the same commit
+
+    def add_stage(self, name: str, results: list[Result]) -> None:
+        failed = {result.name for result in results if result.outcome == "failed"}
+        earlier = [result.name for result in self.stages.get(name, ()) if result.outcome == "failed"]
+        self.races += [test for test in earlier if test not in failed and test not in self.races]
+        self.stages[name] = results
+
+    def list_passed(self) -> list[str]:
+        return [name for name, results in self.stages.items() if not has_failure(results)]
+
+    def list_results(self) -> list[Result]:
+        """Return the results of all stages. One that has not ended counts as a failure."""
+        missing = [Result(f"{name} has not run", "failed") for name in self.planned if name not in self.stages]
+        return [*(result for results in self.stages.values() for result in results), *missing]
 
     def write(self, directory: Path) -> None:
-        (directory / FILE_NAME).write_text(json.dumps(asdict(self), indent=1) + "\n")
+        temporary = directory / f"{FILE_NAME}.new"
+        temporary.write_text(json.dumps(asdict(self)) + "\n")
+        temporary.replace(directory / FILE_NAME)
 
 
 def ask_git(*arguments: str) -> str | None:
@@ -51,14 +69,14 @@ def is_shallow_clone() -> bool:
 def read_report(directory: Path) -> PartReport:
     try:
         fields = json.loads((directory / FILE_NAME).read_bytes())
-        results = [Result(**result) for result in fields["results"]]
-        return PartReport(Part(**fields["part"]), fields["commit"], fields["has_all_tests"], results)
+        stages = {name: [Result(**result) for result in results] for name, results in fields["stages"].items()}
+        return PartReport(**fields | {"part": Part(**fields["part"]), "stages": stages})
     except NotADirectoryError:
         raise MergeError(f"{directory} is a file; name its directory") from None
     except FileNotFoundError:
         problem = f"has no {FILE_NAME}" if directory.exists() else "does not exist"
-        raise MergeError(f"{directory} {problem}; name the directory of a part that has ended") from None
-    except (OSError, ValueError, KeyError, TypeError) as error:
+        raise MergeError(f"{directory} {problem}; name the directory of a part that has run") from None
+    except (OSError, ValueError, KeyError, TypeError, AttributeError) as error:
         raise MergeError(f"cannot read {directory / FILE_NAME} ({error}); run that part again") from None
 
 
@@ -87,11 +105,10 @@ def check_one_run(reports: dict[Path, PartReport]) -> None:
         raise MergeError(f"{len(missing)} of {parts[0].count} parts have no report; on the same commit, run:{commands}")
 
 
-def merge_reports(directories: Sequence[Path]) -> tuple[str, list[Result]]:
-    """Return the commit and the results of all its parts. Raises MergeError."""
+def read_whole_run(directories: Sequence[Path]) -> list[PartReport]:
+    """Return the reports of all parts of one commit. Raises MergeError."""
     if not directories:
         raise MergeError("no part has a report; run each part, as in 'test/run --full --part 1/6'")
     reports = {directory: read_report(directory) for directory in directories}
     check_one_run(reports)
-    results = [result for report in reports.values() for result in report.results]
-    return str(reports[directories[0]].commit), results
+    return list(reports.values())

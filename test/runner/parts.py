@@ -1,7 +1,7 @@
 """Divides the full tier into parts of about the same duration.
 
-Each part takes its share of every stage: a range of the seeds, and whole test files, because the tests of a file share
-their lab. The division depends only on the checkout, so parts that run on different machines leave no gap.
+Each part takes its share of every kind of test, in whole files, because the tests of a file share their lab.
+The division depends only on the checkout, so parts that run on different machines leave no gap.
 """
 
 import argparse
@@ -27,14 +27,14 @@ class Part:
     def select_seeds(self, seeds: range) -> range:
         return seeds[len(seeds) * (self.number - 1) // self.count : len(seeds) * self.number // self.count]
 
-    def select_files(self, costs_by_stage: Mapping[str, Mapping[str, float]]) -> dict[str, set[str]]:
-        """Return this part's files of each stage. A stage's longest share goes to the part that has the least to do."""
+    def select_files(self, costs_by_kind: Mapping[str, Mapping[str, float]]) -> dict[str, set[str]]:
+        """Return this part's files of each kind. A kind's longest share goes to the part that has the least to do."""
         selected = {}
         totals = [0.0] * self.count
-        for stage, costs in sorted(costs_by_stage.items()):
+        for kind, costs in sorted(costs_by_kind.items()):
             shortest_first = sorted(range(self.count), key=lambda index: totals[index])
             shares = dict(zip(shortest_first, divide_files(costs, self.count)))
-            selected[stage] = shares[self.number - 1].files
+            selected[kind] = shares[self.number - 1].files
             for index, share in shares.items():
                 totals[index] += share.cost
         return selected

@@ -1,11 +1,13 @@
 """Collects the results of a run's stages, and formats the summary."""
 
 from collections import Counter
+from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
 from xml.etree import ElementTree
 
 SLOWEST = 10
+PROCESSOR_PROPERTY = "processor_s"
 
 
 @dataclass(frozen=True)
@@ -13,6 +15,7 @@ class Result:
     name: str
     outcome: str  # passed, failed or skipped
     seconds: float = 0.0
+    processor_s: float = 0.0
 
 
 def read_junit(path: Path) -> list[Result]:
@@ -27,7 +30,8 @@ def read_junit(path: Path) -> list[Result]:
         key = (case.get("classname"), case.get("name"))
         if key in results and results[key].outcome == "failed":
             continue
-        results[key] = Result(f"{case.get('file')}::{case.get('name')}", outcome, float(case.get("time", 0)))
+        used = sum(float(each.attrib["value"]) for each in case.iterfind(f".//*[@name='{PROCESSOR_PROPERTY}']"))
+        results[key] = Result(f"{case.get('file')}::{case.get('name')}", outcome, float(case.get("time", 0)), used)
     return list(results.values())
 
 
@@ -40,11 +44,12 @@ def format_counts(results: list[Result]) -> str:
     return ", ".join(f"{counts[outcome]} {outcome}" for outcome in ("passed", "failed", "skipped"))
 
 
-def format_summary(tier: str, results: list[Result]) -> str:
-    """Return the slowest tests, the failures, and last the line with the counts."""
+def format_summary(tier: str, results: list[Result], races: Iterable[str] = ()) -> str:
+    """Return the slowest tests, those that have passed only in a rerun, the failures, and last the counts."""
     slowest = sorted(results, key=lambda result: -result.seconds)[:SLOWEST]
     lines = ["slowest tests:"]
     lines += [f"{result.seconds:7.1f} s  {result.name}" for result in slowest]
+    lines += [f"RACE TO FIX {name}" for name in races]
     lines += [f"FAILED {result.name}" for result in results if result.outcome == "failed"]
     lines.append(f"{tier}: {format_counts(results)}")
     return "\n".join(lines)

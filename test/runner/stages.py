@@ -6,7 +6,7 @@ import shlex
 import signal
 import subprocess
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 from xml.etree.ElementTree import ParseError
@@ -16,6 +16,7 @@ from runner.results import Result, has_failure, read_junit
 #: The time that an interrupted stage gets to remove its labs and servers.
 CLEANUP_S = 60
 NO_TESTS_COLLECTED = 5
+_POLL_S = 0.1
 
 
 @dataclass(frozen=True)
@@ -27,27 +28,28 @@ class Stage:
     is_pytest: bool = False
     may_be_empty: bool = False  # the user's options may deselect all its tests
     paths: Sequence[str] = ()  # where pytest finds the tests
-    ignored: Sequence[str] = ()  # files and directories below those paths that another stage or part runs
-    is_logged: bool = False  # its output goes to a file even if it could print while it runs
 
     def find_log(self, reports: Path) -> Path:
         return reports / f"{self.name}.log"
+
+    def describe(self) -> str:
+        return f"== {self.name}: {shlex.join([*self.argv, *self.paths])}"
 
 
 class RunningStage:
     def __init__(self, stage: Stage, reports: Path, is_live: bool) -> None:
         self.stage = stage
         self.report = reports / f"{stage.name}.xml"
-        self.log = None if is_live and not stage.is_logged else stage.find_log(reports)
+        self.log = None if is_live else stage.find_log(reports)
         self.report.unlink(missing_ok=True)
         argv = list(stage.argv)
         if stage.is_pytest:
-            argv += [f"--junitxml={self.report}", "-o", "junit_family=xunit1"]
-            argv += [*(f"--ignore={path}" for path in stage.ignored), *stage.paths]
-        omitted = f" (without {len(stage.ignored)} paths)" if stage.ignored else ""
-        print(f"== {stage.name}: {shlex.join([*stage.argv, *stage.paths])}{omitted}", flush=True)
+            argv += [f"--junitxml={self.report}", "-o", "junit_family=xunit1", *stage.paths]
+        if is_live:
+            print(stage.describe(), flush=True)
         self.began = time.monotonic()
         self.seconds = 0.0
+        self.processor_s = 0.0
         with self.log.open("w") if self.log else contextlib.nullcontext() as output:
             # In its own process group, the stage gets exactly one interrupt, so its cleanup is not interrupted too.
             self.process = subprocess.Popen(
@@ -66,23 +68,33 @@ class RunningStage:
     def is_running(self) -> bool:
         if self.process.returncode is None:
             self.seconds = time.monotonic() - self.began
-        return self.process.poll() is None
+            before = os.times()
+            if self.process.poll() is not None:  # the process now counts among the children that have ended
+                self.processor_s = sum(os.times()[2:4]) - sum(before[2:4])
+        return self.process.returncode is None
 
     def send_signal(self, number: int) -> None:
         if self.is_running():
             os.killpg(self.process.pid, number)
 
-    def finish(self) -> list[Result]:
-        """Wait for the end of an interrupted stage, print its output, and return its results."""
+    def finish(self, is_quiet: bool = False) -> list[Result]:
+        """Wait for the end of an interrupted stage, and return its results.
+
+        Print its output, unless `is_quiet` is true and it has passed.
+        """
         with contextlib.suppress(subprocess.TimeoutExpired):
             self.process.wait(CLEANUP_S)
         self.send_signal(signal.SIGKILL)
         status = self.process.wait()
-        if self.log:
-            print(self.log.read_text(errors="replace"), end="")
+        results = self._read_results(status)
+        if self.log and (has_failure(results) or not is_quiet):
+            print(f"{self.stage.describe()}\n{self.log.read_text(errors='replace')}", end="")
         print(f"== {self.stage.name}: exit status {status} after {self.seconds:.0f} s", flush=True)
+        return results
+
+    def _read_results(self, status: int) -> list[Result]:
         if not self.stage.is_pytest:
-            return [Result(self.stage.name, "failed" if status else "passed", self.seconds)]
+            return [Result(self.stage.name, "failed" if status else "passed", self.seconds, self.processor_s)]
         if status == NO_TESTS_COLLECTED and self.stage.may_be_empty:
             return []
         try:
@@ -94,25 +106,29 @@ class RunningStage:
         return results
 
 
-class Background:
-    """Stages that run a few at a time, and get only the processor time that other processes leave."""
+class Queue:
+    """Stages that run a few at a time. Idle ones get only the processor time that other processes leave."""
 
-    def __init__(self, stages: Sequence[Stage], reports: Path, slots: int) -> None:
+    def __init__(self, stages: Sequence[Stage], slots: int, is_idle: bool = False) -> None:
         self.waiting = list(stages)
-        self.started: list[RunningStage] = []
-        self._reports = reports
+        self.running: list[RunningStage] = []
         self._slots = slots
+        self._is_idle = is_idle
 
-    def advance(self) -> bool:
-        """Start stages in the free slots, and return whether any runs."""
-        busy = sum(stage.is_running() for stage in self.started)
-        while self.waiting and busy < self._slots:
+    def __bool__(self) -> bool:
+        return bool(self.waiting or self.running)
+
+    def advance(self, reports: Path) -> list[RunningStage]:
+        """Start stages in the free slots, and return those that have ended."""
+        ended = [stage for stage in self.running if not stage.is_running()]
+        self.running = [stage for stage in self.running if stage not in ended]
+        while self.waiting and len(self.running) < self._slots:
             stage = self.waiting.pop(0)
-            running = RunningStage(replace(stage, argv=["chrt", "--idle", "0", *stage.argv]), self._reports, False)
-            running.lower_priority()
-            self.started.append(running)
-            busy += 1
-        return busy > 0
+            prefix = ["chrt", "--idle", "0"] if self._is_idle else []
+            self.running.append(RunningStage(replace(stage, argv=[*prefix, *stage.argv]), reports, is_live=False))
+            if self._is_idle:
+                self.running[-1].lower_priority()
+        return ended
 
 
 class Run:
@@ -123,7 +139,9 @@ class Run:
         self.reports = reports
         self.results: list[Result] = []
         self.interrupted_by = 0
-        self._background = Background((), reports, 0)
+        #: They get the name and the results of each queued stage that has ended without an interrupt.
+        self.listeners: list[Callable[[str, list[Result]], None]] = []
+        self._background = Queue((), 0)
 
     def note_signal(self, number: int, frame: object) -> None:
         if not self.interrupted_by:
@@ -136,19 +154,29 @@ class Run:
             return False
         running = [RunningStage(stage, self.reports, is_live=stage is stages[0]) for stage in stages]
         while [each for each in running if each.is_running()] and not self.interrupted_by:
-            self._background.advance()
-            time.sleep(0.1)
+            time.sleep(_POLL_S)
         return self._finish(running)
+
+    def execute_queue(self, stages: Sequence[Stage], slots: int) -> None:
+        """Run the stages in their order, `slots` at a time. Only those that fail print their output."""
+        self._drain(Queue(stages, slots))
 
     @contextlib.contextmanager
     def in_background(self, stages: Sequence[Stage], slots: int) -> Iterator[None]:
-        """Run these stages, `slots` at a time, beside those of the block. Wait for the rest at its end."""
-        self._background = Background(stages, self.reports, slots)
+        """Run these stages at idle priority beside the queues of the block. Wait for the rest at its end."""
+        self._background = Queue(stages, slots, is_idle=True)
         yield
-        while not self.interrupted_by and self._background.advance():
-            time.sleep(0.1)
-        self._finish(self._background.started)
-        self._background = Background((), self.reports, 0)
+        self._drain(self._background)
+
+    def _drain(self, queue: Queue) -> None:
+        while queue and not self.interrupted_by:
+            for ended in (*queue.advance(self.reports), *self._background.advance(self.reports)):
+                results = ended.finish(is_quiet=True)
+                self.results += results
+                for listener in self.listeners:
+                    listener(ended.stage.name, results)
+            time.sleep(_POLL_S)
+        self._finish(queue.running)
 
     def _finish(self, running: Sequence[RunningStage]) -> bool:
         for each in running:

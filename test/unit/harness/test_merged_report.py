@@ -10,6 +10,7 @@ import pytest
 
 from runner import main, merged_report
 from runner.results import Result
+from runner.stages import Stage
 
 
 def git(*arguments):
@@ -22,7 +23,7 @@ def commit_again():
 
 @pytest.fixture
 def run(tmp_path, monkeypatch, capsys):
-    """Return a function that runs test/run in a new checkout. A part has one test, and may do something meanwhile."""
+    """Return a function that runs test/run in a new checkout. Of a part's two stages, the first has `outcome`."""
     if not shutil.which("git"):
         pytest.skip("git is not installed")
     monkeypatch.chdir(tmp_path)
@@ -35,11 +36,20 @@ def run(tmp_path, monkeypatch, capsys):
     git("add", ".")
     commit_again()
 
-    def run_line(line, outcome="passed", meanwhile=lambda: None):
-        def run_part(tier_run, options, part):
-            meanwhile()
-            tier_run.results.append(Result(f"test_{part.number}", outcome))
+    def plan_part(part, options):
+        return {"any": [Stage(name, []) for name in (f"test_{part.number}", f"other_{part.number}")]}
 
+    def run_line(line, outcome="passed", meanwhile=lambda: None):
+        def run_part(tier_run, planned, passed):
+            for stage, stage_outcome in zip(planned["any"], (outcome, "passed")):
+                if stage.name not in passed:
+                    sys.stdout.write(f"running {stage.name}\n")
+                    tier_run.results.append(Result(stage.name, stage_outcome))
+                    if stage.name.startswith("other"):
+                        meanwhile()
+                    tier_run.listeners[0](stage.name, tier_run.results[-1:])
+
+        monkeypatch.setattr(main, "plan_stages", plan_part)
         monkeypatch.setattr(main, "run_full", run_part)
         monkeypatch.setenv("PYTHONPATH", "")
         monkeypatch.setattr(sys, "argv", ["test/run", *line.split()])
@@ -58,11 +68,11 @@ def test_a_failed_part_fails_the_tier_until_it_has_passed(run):
     run("--full --part 1/2")
     run("--full --part 2/2 -x", "failed")
     status, output = run("--merge")
-    assert status == 1 and "FAILED test_2\n" in output and output.endswith(": 1 passed, 1 failed, 0 skipped\n")
+    assert status == 1 and "FAILED test_2\n" in output and output.endswith(": 3 passed, 1 failed, 0 skipped\n")
     run("--full --part 2/2")
     commit = merged_report.find_clean_commit()
     status, output = run("--merge")
-    assert status == 0 and output.endswith(f"full at {commit[:12]}: 2 passed, 0 failed, 0 skipped\n")
+    assert status == 0 and output.endswith(f"full at {commit[:12]}: 4 passed, 0 failed, 0 skipped\n")
 
 
 def test_missing_parts_are_named(run):
@@ -114,11 +124,30 @@ def test_a_part_of_a_shallow_clone_does_not_count(run):
     assert_refused(run("--merge"), "git fetch --unshallow")
 
 
-def test_a_part_that_was_killed_leaves_no_earlier_report(run):
+def test_a_part_that_was_killed_fails_until_a_rerun_has_done_the_rest(run):
     run("--full")
     with pytest.raises(SystemExit):
         run("--full", meanwhile=sys.exit)
-    assert_refused(run("--merge"), "has no report.json")
+    status, output = run("--merge")
+    assert status == 1 and "FAILED other_1 has not run" in output
+    status, output = run("--full --rerun")
+    assert status == 0 and "running test_1" not in output and "RACE" not in output
+    assert run("--merge")[0] == 0
+
+
+def test_a_test_that_passes_only_in_a_rerun_is_named_as_a_race(run):
+    run("--full", "failed")
+    status, output = run("--full --rerun", "failed")
+    assert status == 1 and "RACE" not in output and "running other_1" not in output
+    for status, output in run("--full --rerun"), run("--merge"):
+        assert status == 0 and "RACE TO FIX test_1\n" in output and output.endswith(": 2 passed, 0 failed, 0 skipped\n")
+
+
+@pytest.mark.parametrize("change, options", [(commit_again, ""), (Path("new.py").touch, ""), (list, "-k votes")])
+def test_a_rerun_of_something_else_is_refused(run, change, options):
+    run("--full", "failed")
+    change()
+    assert_refused(run(f"--full --rerun {options}"), "--rerun needs the unchanged commit")
 
 
 @pytest.mark.parametrize("text", ["", "[]", '{"results": [1]}'])

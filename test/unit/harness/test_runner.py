@@ -5,14 +5,12 @@ import re
 import signal
 import subprocess
 import sys
-from contextlib import nullcontext
 from pathlib import Path
-from types import SimpleNamespace
 from unittest.mock import Mock
 
 import pytest
 
-from runner import machine, main, tiers
+from runner import machine, main, seeds, tiers
 from runner.results import format_summary, read_junit
 from runner.stages import Run, Stage
 from source_tree import TOP, list_files
@@ -37,6 +35,15 @@ def test_crashes():
         os.mkdir("crashed")
         os._exit(1)
     os.mkdir("repeated")
+"""
+COMPUTES_AND_WAITS = """
+import time
+
+def test_computes():
+    until = time.process_time() + 0.3
+    while time.process_time() < until: pass
+
+def test_waits(): time.sleep(0.3)
 """
 SLOW_CLEANUP = """
 import os, signal, time, pytest
@@ -99,6 +106,35 @@ def test_an_interrupted_stage_cleans_up_and_no_other_begins(tmp_path, monkeypatc
     assert "FAILED interrupted by SIGTERM" in format_summary("default", run.results)
 
 
+def test_a_queue_fills_its_slots_and_prints_only_the_output_of_failures(tmp_path, monkeypatch, capfd):
+    monkeypatch.chdir(tmp_path)
+    run = Run(tmp_path)
+    ended = []
+    run.listeners.append(lambda name, results: ended.append((name, results[0].outcome)))
+    scripts = {
+        "long": "until [ -e third ]; do sleep 0.05; done; echo $((1 + 1)) warnings",
+        "second": "touch second; echo $((3 + 4)) errors; exit 1",
+        "third": "test -e second && touch third",
+    }
+    run.execute_queue([Stage(name, ["sh", "-c", script]) for name, script in scripts.items()], 2)
+    assert sorted(ended) == [("long", "passed"), ("second", "failed"), ("third", "passed")]
+    output = capfd.readouterr().out
+    assert "7 errors" in output and "2 warnings" not in output
+
+
+@pytest.mark.slow
+def test_results_have_the_processor_time_without_the_waits(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
+    monkeypatch.setenv("PYTEST_PLUGINS", "runner.processor_time")
+    monkeypatch.setenv("PYTHONPATH", str(TOP / "test"))
+    (tmp_path / "test_it.py").write_text(COMPUTES_AND_WAITS)
+    run = Run(tmp_path)
+    script = "from test_it import *; test_computes()"
+    run.execute(Stage("unit", [sys.executable, "-m", "pytest"], True), Stage("seeds", [sys.executable, "-c", script]))
+    assert [result.processor_s > 0.25 for result in run.results] == [True, False, True]
+
+
 @pytest.mark.full
 def test_background_stages_take_turns_at_idle_priority_and_their_failures_count(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
@@ -106,7 +142,7 @@ def test_background_stages_take_turns_at_idle_priority_and_their_failures_count(
     first = "chrt -p $$ > policy; until [ -e seen ]; do sleep 0.05; done; touch ended"
     stages = [Stage("first", ["sh", "-c", first]), Stage("second", ["test", "-e", "ended"]), Stage("third", ["false"])]
     with run.in_background(stages, 1):
-        assert run.execute(Stage("labs", ["sh", "-c", "until [ -s policy ]; do sleep 0.05; done; touch seen"]))
+        run.execute_queue([Stage("labs", ["sh", "-c", "until [ -s policy ]; do sleep 0.05; done; touch seen"])], 1)
     assert "SCHED_IDLE" in (tmp_path / "policy").read_text()
     assert format_summary("full", run.results).endswith("\nFAILED third\nfull: 3 passed, 1 failed, 0 skipped")
 
@@ -117,7 +153,7 @@ def test_an_interrupt_ends_the_background_and_starts_none_of_its_other_stages(tm
     run = Run(tmp_path)
     script = "trap 'touch cleaned; exit' INT; touch began; while :; do sleep 0.1; done"
     with run.in_background([Stage("first", ["sh", "-c", script]), Stage("second", ["touch", "second"])], 1):
-        run.execute(Stage("labs", ["sh", "-c", "until [ -e began ]; do sleep 0.05; done"]))
+        run.execute_queue([Stage("labs", ["sh", "-c", "until [ -e began ]; do sleep 0.05; done"])], 1)
         run.note_signal(signal.SIGINT, None)
     assert (tmp_path / "cleaned").exists() and not (tmp_path / "second").exists()
 
@@ -158,25 +194,13 @@ class Plan(list):
         self.append([stage.name for stage in stages])
         return True
 
-    def in_background(self, stages, slots):
-        return nullcontext()
 
-
-@pytest.mark.parametrize("run_tier", [tiers.run_default, tiers.run_slow, lambda run: tiers.run_full(run, [])])
-def test_no_stage_runs_beside_the_labs_in_the_foreground(monkeypatch, run_tier):
+@pytest.mark.parametrize("run_tier", [tiers.run_default, tiers.run_slow])
+def test_no_stage_runs_beside_the_labs(monkeypatch, run_tier):
     monkeypatch.setattr(tiers, "find_lab_obstacle", lambda: None)
     plan = Plan()
     run_tier(plan)
     assert [names for names in plan if "labs" in names] == [["labs"]]
-
-
-def test_the_full_tier_names_every_directory_with_tests():
-    words = set()
-    run = SimpleNamespace(execute=lambda *stages: [words.update(stage.paths) for stage in stages])
-    run.in_background = lambda stages, slots: nullcontext(run.execute(*stages))
-    tiers.run_full(run, [])
-    directories = {"/".join(path.relative_to(TOP).parts[:2]) for path in TOP.glob("test/**/test_*.py")}
-    assert directories - words == {"test/openzfs"}
 
 
 def test_without_root_the_default_tier_installs_nothing_and_says_what_it_left_out(monkeypatch, capsys):
@@ -224,6 +248,7 @@ def plan_stages(tmp_path, monkeypatch):
     monkeypatch.setattr(main, "find_lab_obstacle", lambda: None)
     monkeypatch.setattr(main, "run_pytest_alone", sys.exit)
     monkeypatch.setattr(Run, "execute", lambda _, *given: [stages.setdefault(each.name, each) for each in given])
+    monkeypatch.setattr(Run, "_drain", lambda *_: None)
 
     def plan(line):
         stages.clear()
@@ -283,6 +308,7 @@ def test_a_path_narrows_the_quick_tier_and_an_empty_selection_fails(plan_stages)
         ("--slow ./test/unit", "leave it out"),
         pytest.param(f"--full {TOP}/test/lab", "leave it out", id="absolute path"),
         ("--new-seeds -x", "leave out '-x'"),
+        ("--rerun", "test/run --full --rerun"),
         ("--merge -v", "leave out '-v'"),
         ("--full --part 0/6", "from 1/6 to 6/6"),
         ("--full --part 7/6", "from 1/6 to 6/6"),
@@ -303,7 +329,7 @@ def test_the_slow_tier_fails_if_no_stage_has_a_test(plan_stages, capsys):
 
 
 def test_a_part_has_its_own_reports_and_names_itself_in_the_summary(plan_stages, capsys):
-    assert plan_stages("--full --part 2/6")["labs"].ignored
+    plan_stages("--full --part 2/6")
     assert Path("build/test/part-2-of-6").is_dir()
     assert capsys.readouterr().out.splitlines()[-1].startswith("full 2/6: ")
 
@@ -311,11 +337,10 @@ def test_a_part_has_its_own_reports_and_names_itself_in_the_summary(plan_stages,
 @pytest.mark.parametrize("status", [0, 1])
 def test_new_seeds_keep_the_output_of_the_stages_that_find_a_fault(tmp_path, monkeypatch, status):
     stages = [Stage("client", ["sh", "-c", f"echo seed $((3 + 4)); exit {status}"]), Stage("other", ["echo", "passed"])]
-    monkeypatch.setattr(tiers, "find_lab_obstacle", lambda: "a lab needs root")
-    monkeypatch.setattr(tiers, "build_seeded_stages", lambda part, first: stages)
+    monkeypatch.setattr(seeds, "build_search_stages", lambda part, first: stages)
     findings = tmp_path / "findings.txt"
     findings.write_text("of an earlier run")
-    tiers.run_new_seeds(Run(tmp_path))
+    seeds.run_new_seeds(Run(tmp_path))
     assert findings.exists() == bool(status)
     if status:
         assert findings.read_text().splitlines()[1:] == ["seed 7"]
