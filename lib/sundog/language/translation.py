@@ -62,7 +62,7 @@ def page_catalogue(language: str) -> dict[str, str]:
         return {key: load_translations(PSEUDO).pgettext(*key.rpartition(CONTEXT_END)[::2]) for key in keys}
     try:
         with open(os.path.join(CATALOGUES, language, PAGE_FILE), "rb") as file:
-            return json.load(file)
+            return dict(json.load(file))
     except FileNotFoundError:  # English, or a language whose facet is off
         return {}
 

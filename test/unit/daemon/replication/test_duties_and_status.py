@@ -18,7 +18,7 @@ from unit.config.test_replicas import SHOP, config, read
 
 ORDER = ReplicaOrder("shop", "source", "n1", 4, ("n2",), is_active=True)
 RECORD = ReplicaRecord("tank/shop", 5.0, "n1")
-OLD, NEW = (CopyReport(CopyState.COMPLETE, created=created) for created in (100, 200))
+OLD, NEW = (CopyReport(CopyState.COMPLETE, created=time, history=(TimelineEnd(1, time),)) for time in (100, 200))
 ORIGINAL = CopyReport(CopyState.FOREIGN)
 
 
