@@ -2,8 +2,6 @@
 
 from typing import NamedTuple
 
-from unit.compatibility.releases import COMMITS
-
 README = "README.md"
 
 
@@ -15,7 +13,6 @@ class Part(NamedTuple):
     summary: str
     needs_lab: bool = True
     has_release: bool = True
-    older_releases: tuple[str, ...] = ()
     has_intervals: bool = False
     quoted_in: str = ""
 
@@ -28,11 +25,9 @@ PARTS = {
     "zone-moves": Part("switchover:measure_zone", 9, "a zone's switchover", has_intervals=True),
     "floor": Part("plain_script:measure", 4, "a start and a stop, beside a plain script", has_release=False),
     "idle": Part("address:measure_idle", 2, "the CPU of idle daemons, beside Pacemaker"),
-    "memory": Part("memory:measure", 2, "the memory of an idle owner", older_releases=(COMMITS[6],)),
+    "memory": Part("memory:measure", 2, "the memory of an idle owner"),
     "nodes": Part("nodes:measure", 5, "a cluster of 32 nodes"),
-    "status": Part(
-        "status:measure", 3, "the status of 100 and of 500 groups", needs_lab=False, older_releases=(COMMITS[3],)
-    ),
+    "status": Part("status:measure", 3, "the status of 100 and of 500 groups", needs_lab=False),
     "configuration": Part(
         "configuration:measure",
         1,

@@ -25,10 +25,10 @@ RESULTS = TOP / "build/bench"
 
 
 def choose_releases(part: Part, options: argparse.Namespace) -> list[Tree]:
-    """Return the releases that take turns with this tree. The last release comes first."""
+    """Return the release that takes turns with this tree, if there is one."""
     if options.alone or not part.has_release:
         return []
-    return list(dict.fromkeys(map(extract_tree, (options.against, *part.older_releases))))
+    return [extract_tree(options.against)]
 
 
 def run_part(name: str, options: argparse.Namespace) -> list[str]:

@@ -4,9 +4,6 @@ import os
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
-#: In 0.6.0, a method's shell runs each command through these.
-WRAPPERS = ("/usr/bin/setpgrp ", "/usr/bin/env -i ")
-
 
 @dataclass
 class Process:
@@ -23,15 +20,13 @@ class Process:
 
 
 def read_processes(trace: str) -> dict[int, Process]:
-    """Return the processes by pid, each with the first command that it ran, other than a wrapper."""
+    """Return the processes by pid, each with the first command that it ran."""
     processes: dict[int, Process] = {}
     subshells: dict[int, int] = {}  # the parent of each; their commands belong to that script
     for line in trace.splitlines():
         event, pid, parent, at, cpu_s, command = line.split(" ", 5)
         if event == "exec":
-            process = processes.setdefault(int(pid), Process(int(parent), float(at), command))
-            if process.command.startswith(WRAPPERS):
-                process.command = command
+            processes.setdefault(int(pid), Process(int(parent), float(at), command))
         elif int(pid) in processes:
             processes[int(pid)].ended_at = float(at)
             processes[int(pid)].cpu_s = float(cpu_s)

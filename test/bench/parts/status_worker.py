@@ -30,12 +30,7 @@ from sundog.core.messages.events import FrameReceived
 from sundog.core.messages.frames import GroupReport, Heartbeat
 from sundog.daemon import main as daemon_main
 from sunlab.demo.shop import write_key
-
-if Path(daemon_main.__file__).parents[3].joinpath("test/unit/daemon/real_machine.py").exists():
-    from unit.daemon.real_machine import RealMachine, Task
-else:  # the tree of 0.2.0
-    from unit.daemon.test_three_nodes import Machine as RealMachine
-    from unit.daemon.test_three_nodes import Task
+from unit.daemon.real_machine import RealMachine, Task
 
 HOSTS = tuple(f"n{number}" for number in range(1, 33))
 _STARTS_WITHIN_S = 200
@@ -165,7 +160,7 @@ async def run_leader(tree: str, group_count: int, folder: Path) -> None:
     await asyncio.sleep(0)
     await machine.run.begun.wait()
     others = asyncio.ensure_future(inject_heartbeats(machine.run.daemon))
-    control = getattr(machine, "control", None) or machine.smf.control
+    control = machine.control
     command = [sys.executable, "-I", f"{tree}/lib/sundog/launch.py", "-m", "sundog.cli.main", "--control", control]
     try:
         await asyncio.to_thread(serve_turns, [*command, "status"], group_count)

@@ -44,4 +44,4 @@ def test_a_part_gives_its_figures_beside_the_releases(results: Path, part: str) 
         pytest.skip("this tree lacks the releases; use a full git clone, or run 'git fetch --unshallow'")
     contestants = run_short_form(results, part)
     releases = [name for name in contestants if name[0].isdigit() and name != THIS_TREE.name]
-    assert len(releases) == PARTS[part].has_release + len(PARTS[part].older_releases)
+    assert len(releases) == PARTS[part].has_release
