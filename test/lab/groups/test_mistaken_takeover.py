@@ -1,11 +1,13 @@
 """PostgreSQL loses no acknowledged row when a mistaken takeover is undone, before or after reconnection."""
 
 import json
+import time
 
 import pytest
 
 from lab.example_hosts import install_postgresql
 from lab.replica_site import other_node, replica_lab
+from sundog.incident.timestamps import parse_timestamp
 from unit.resource.application.servers import POSTGRES
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(1200)]
@@ -57,12 +59,15 @@ def await_standby(site, owner):
 
 
 def take_over_by_mistake(site, row):
+    """Return the time at which the sites lost each other."""
     await_standby(site, "n1")
     site.lab.cut("n1", peer="n2")
+    cut_at = time.time()
     site.until("n2 has no quorum", lambda: not site.status("n2").get("leader", True))
     site.run("n2", "site takeover west --yes")
     query(site, "n2", f"INSERT INTO orders VALUES ('{row}')")
     await_writes(site)
+    return cut_at
 
 
 def check_production(site, stray_row):
@@ -109,12 +114,15 @@ def test_production_ends_with_every_row_that_it_acknowledged(tmp_path):
         site.sync("n1")
         check_production(site, "abandoned")
 
-        take_over_by_mistake(site, "displaced")
+        cut_at = take_over_by_mistake(site, "displaced")
         site.lab.heal()
         kept = await_kept(site, "n1", 1)
         await_standby(site, "n2")
         for _ in range(3):  # enough to prune the common snapshot, unless it is retained
             site.sync("n2")
+        # An operator finds the writes of the split brain by these times.
+        (dataset,) = site.copy("n1", "n1")["kept"]
+        assert parse_timestamp(dataset["diverged"]) <= cut_at <= parse_timestamp(dataset["created"])
         acknowledged = read_acknowledged(site)
         assert not acknowledged <= query(site, "n2", "SELECT item FROM orders")
         assert acknowledged <= read_kept_rows(site, "n1", kept)
