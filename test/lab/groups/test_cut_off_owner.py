@@ -1,16 +1,15 @@
-"""The owner's public traffic is dropped while its link stays up, and a client behind the router is served again."""
+"""The owner's traffic is dropped while its link stays up. Real pings and a real quorum disk carry the evidence.
 
-import ipaddress
+test/unit/daemon/reachability has the policy.
+"""
+
 import json
 import logging
 import time
 
 import pytest
 
-from lab.example import Example
-from lab.order_client import OrderClient
 from lab.site import Site, layout
-from lab.two_sites import two_sites
 from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(1200)]
@@ -23,16 +22,16 @@ cluster: site
 key_file: /etc/sundog/key
 timing: {timeout: 10s}
 nodes:
-  n1: {addresses: [192.168.93.1, 'PUBLIC1']}
-  n2: {addresses: [192.168.93.2, 'PUBLIC2']}
+  n1: {addresses: [192.168.93.1, 'fd00:93::1']}
+  n2: {addresses: [192.168.93.2, 'fd00:93::2']}
 links:
   private: {type: lan, network: 192.168.93.0/24}
-networks: {public: 'SUBNET'}
+networks: {public: 'fd00:93::/64'}
 groups:
   tcp:
     nodes: [n1, n2]
     resources:
-      ip: {type: floating-ip, address: 'PUBLIC100/PREFIX'}
+      ip: {type: floating-ip, address: 'fd00:93::100/64'}
 """
 
 
@@ -43,61 +42,22 @@ def until_both_reach(site: Site, router: str) -> None:
     site.until("the router has answered both nodes", lambda: all(map(has_answered, PAIR)), 90)
 
 
-def test_database_of_the_example_two_sites_fails_over(tmp_path):
-    with two_sites(Example("two-sites"), tmp_path, "cut") as site, OrderClient(site.lab, "office").writing() as client:
-        site.until_copied("n1", "n2", "n3")
-        site.until_served(client, "n1")
-        until_both_reach(site, "10.0.0.254")
-        boots = site.lab.init_pids()
-
-        site.lab.cut("n1", "east")
-        cut_at = time.time()
-        site.until_served(client, "n2")
-        downtime_s = next(commit.acknowledged_at for commit in client.commits if commit.sent_at > cut_at) - cut_at
-
-        def find_incidents() -> list[dict]:
-            incidents = site.ask("n2", op="incidents")["incidents"]
-            # The figure is a lower bound until the first checks on n2 have passed.
-            measured = [one for one in incidents if one["ended"] and not any(g["at_least"] for g in one["groups"])]
-            return [one for one in measured if "cut off from network 10.0.0.0/24" in one["cause"]]
-
-        (incident,) = site.until("an incident has the cause and the downtime", find_incidents)
-        recorded_s = incident["groups"][0]["away_s"]
-        LOG.info(f"downtime: {downtime_s:.1f} s for the client, {recorded_s} s recorded")
-        assert downtime_s < 60
-        assert recorded_s == pytest.approx(downtime_s, abs=6)
-        assert not site.find_missing(client, "n2")
-
-        site.until_copied("n2", "n3")
-        site.lab.heal()
-        site.until_fit("n1", "n2", 60)
-        site.until_copied("n2", "n1", "n3")
-        assert site.lab.init_pids() == boots
-
-
-@pytest.mark.parametrize(
-    ("public", "office", "prefix"), [("10.93.0.", "10.93.1.", 24), ("fd00:93::", "fd00:94::", 64)], ids=["ipv4", "ipv6"]
-)
-def test_pair_without_public_heartbeats_fails_over(tmp_path, public, office, prefix):
+def test_ipv6_pair_without_public_heartbeats_fails_over(tmp_path):
     path = layout(tmp_path, "cut", 93, PAIR)
-    subnet = str(ipaddress.ip_network(f"{public}0/{prefix}"))
-    source = PRIVATE_HEARTBEATS.replace("PUBLIC", public).replace("PREFIX", str(prefix)).replace("SUBNET", subnet)
-    (tmp_path / "cluster.yaml").write_text(source)
+    (tmp_path / "cluster.yaml").write_text(PRIVATE_HEARTBEATS)
     plan = json.loads(path.read_text())
-    plan["networks"].update(public={"subnet": subnet}, office={"subnet": f"{office}0/{prefix}"})
+    plan["networks"].update(public={"subnet": "fd00:93::/64"}, office={"subnet": "fd00:94::/64"})
     for number, node in enumerate(PAIR, 1):
-        plan["nodes"][node]["addresses"]["public"] = f"{public}{number}/{prefix}"
-    plan["routers"] = {"gate": {"addresses": {"public": f"{public}254/{prefix}", "office": f"{office}254/{prefix}"}}}
+        plan["nodes"][node]["addresses"]["public"] = f"fd00:93::{number}/64"
+    plan["routers"] = {"gate": {"addresses": {"public": "fd00:93::254/64", "office": "fd00:94::254/64"}}}
     path.write_text(json.dumps(plan))
     with Lab.up(path) as lab:
         site = Site(lab, PAIR)
-        router = "fe80::254" if ":" in public else f"{public}254"
-        if ":" in public:  # as after a router advertisement
-            lab.exec("gate", ["ip", "address", "add", f"{router}/64", "dev", "net0", "nodad"])
+        router = "fe80::254"  # as after a router advertisement
+        lab.exec("gate", ["ip", "address", "add", f"{router}/64", "dev", "net0", "nodad"])
         for node in PAIR:
             lab.wait_booted(node, 120)
-            if ":" in public:
-                site.sh(node, f"/usr/sbin/ip -6 route replace default via {router} dev net0")
+            site.sh(node, f"/usr/sbin/ip -6 route replace default via {router} dev net0")
         site.start()
         site.until("the group runs on n1", lambda: site.owner("n2") == "n1", 120)
         until_both_reach(site, router)

@@ -47,6 +47,10 @@ SITES = (
 WATCHED_S = 45
 
 
+class CheckedSiteCluster(SiteCluster):
+    has_monitord = True
+
+
 class PublicNetwork:
     """The network `public` of a virtual cluster, with a router."""
 
@@ -104,7 +108,11 @@ def silence_router(public):
     public.router.is_on = False
 
 
-@pytest.mark.parametrize("source", [PAIR, IPV6], ids=["pair", "ipv6-without-heartbeats"])
+@pytest.mark.parametrize(
+    "source",
+    [PAIR, pytest.param(NO_HEARTBEATS, marks=pytest.mark.full), IPV6],
+    ids=["pair", "ipv4-without-heartbeats", "ipv6-without-heartbeats"],
+)
 def test_group_fails_over_and_the_incident_has_the_cause_and_the_whole_downtime(play, source):
     async def scene(cluster, public):
         cut_at = cluster.scheduler.now
@@ -351,6 +359,28 @@ def test_remote_node_stays_a_member_through_a_forwarder_while_the_leader_is_cut_
         assert cluster["n2"].run.node.ledger.members["n3"].joined and "LEASE-LOST" not in cluster["n3"].codes()
 
     play(scene, SITES)
+
+
+@pytest.mark.full
+def test_replicated_group_leaves_with_a_final_round_and_the_remote_copy_follows(play):
+    async def scene(cluster, public):
+        await cluster.until(cluster.is_in_step, 60)
+        cut_at = cluster.scheduler.now
+        public.cut("n1")
+        cluster.partition(["n1"], ["w1"])
+        await public.until_on("n2", 55)
+        downtime_s = cluster.scheduler.now - cut_at
+        (incident,) = [one for one in await public.list_incidents() if "cut off from network" in one["cause"]]
+        assert incident["groups"][0]["away_s"] == pytest.approx(downtime_s, abs=6)
+        assert not incident["data_risks"] and "REPLICA-FINAL-FAILED" not in cluster["n1"].codes()
+        await cluster.until(lambda: "n3" in cluster.entry("n2", "db").replica.in_step, 60)
+        cluster.heal()
+        await cluster.until(cluster.is_in_step, 60)
+
+    replica = "zfs-replica, dataset: tank/db, max_loss: 2m"
+    source = SITES.replace("exec, start: /opt/app, stop: /opt/stop", replica).replace("n2]", "n2, n3]")
+    source = source.replace("'192.0.2.100/24'", "{east: 192.0.2.100/24, west: 203.0.113.100/24}")
+    play(scene, source, kind=CheckedSiteCluster)
 
 
 @pytest.mark.full

@@ -196,3 +196,26 @@ def test_evidence_of_a_lost_link_travels_through_the_quorum_disk(play, owner, gr
             await cluster.until(lambda: is_active(cluster, group, standby), 20)
 
     play(scene, has_router=False)
+
+
+@pytest.mark.full
+def test_cables_of_the_leader_that_are_pulled_for_less_than_a_lease_reset_nobody(play):
+    async def scene(cluster, cabling):
+        with cabling.pull_cables(cluster["n1"].run.node.leader, BOTH):
+            await asyncio.sleep(7)
+        await asyncio.sleep(25)
+        assert cluster.is_online("db") and cluster.is_online("web")
+
+    play(scene)
+
+
+@pytest.mark.full
+def test_groups_of_both_nodes_follow_the_clients_when_the_cables_of_the_leader_are_pulled(play):
+    async def scene(cluster, cabling):
+        leader, other = sorted(cluster.machines, key=lambda machine: machine.name != machine.run.node.leader)
+        with cabling.pull_cables(leader.name, BOTH):
+            await cluster.until(lambda: other.active_groups() == ["db", "web"], 60)
+            await asyncio.sleep((await other.status())["lease_s"] + 10)
+            assert (other.active_groups(), leader.active_groups()) == (["db", "web"], [])
+
+    play(scene)
