@@ -5,18 +5,20 @@ from pathlib import Path
 
 import pytest
 
-from lab.reusable_site import LabCache
-from lab.votes.test_lone_owner import TIMEOUT_S, SiteWithWitness
-from lab.witness_site import NODES, third_site
+from lab.reusable_site import LabCache, ReusableSite
+from lab.witness_site import NODES, WitnessProcess, third_site
+from sundog.config.model import NEW_CLUSTER_TIMEOUT_S
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(600), pytest.mark.xdist_group("ups")]
 
 NET = 188
+TIMEOUT_S = int(NEW_CLUSTER_TIMEOUT_S)
+WITNESS = f"10.{NET}.9.9"
 STOPPED = "/var/tmp/stopped"
 
 
 def with_slow_stop(folder: Path) -> Path:
-    quorum = f"quorum: {{holders: {{w1: {{type: witness, address: 10.{NET}.9.9}}}}}}"
+    quorum = f"quorum: {{holders: {{w1: {{type: witness, address: {WITNESS}}}}}}}"
     file = third_site(folder, "ups", NET, quorum, TIMEOUT_S)
     config = folder / "cluster.yaml"
     start = "start: /usr/bin/sleep 100000 &"
@@ -24,8 +26,13 @@ def with_slow_stop(folder: Path) -> Path:
     return file
 
 
-class UpsSite(SiteWithWitness):
-    witness_address = f"10.{NET}.9.9"
+class UpsSite(ReusableSite):
+    def prepare(self) -> None:
+        self.witness = WitnessProcess(self.lab, self.folder, WITNESS)
+        self.witness.start()
+
+    def end(self) -> None:
+        self.witness.stop()
 
     def power_on(self) -> None:
         self.witness.start()

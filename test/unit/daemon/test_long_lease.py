@@ -4,8 +4,10 @@ import asyncio
 
 import pytest
 
+from virtual import threads
 from virtual.cluster import run_cluster
 from virtual.shapes import DISK, WITNESS, build_nodes
+from virtual.site import VirtualSite, scenario
 
 GROUPS = """
 groups:
@@ -64,6 +66,24 @@ def test_owner_outlasts_a_trouble_right_after_the_shutdown(tmp_path, trouble, ti
         assert (await owner.status())["lease_s"] > 60
 
     run_pair(tmp_path, scene, WITNESS if trouble is witness_is_away else DISK, timeout_s, owner_leads)
+
+
+@FULL
+@scenario
+def test_owner_with_the_real_disk_client_serves_through_a_hanging_array_until_the_standby_is_back(tmp_path):
+    site = VirtualSite(tmp_path, ("n1", "n2"), quorum=DISK, timeout_s=10).boot()
+    runs = site.method_runs("n1")
+    site["n2"].shut_down()
+    site.until("n2 is off", lambda: not site["n2"].is_on)
+    site.lab.disk("n1", "c0t5d0s6", "hang")
+    threads.sleep(45)
+    site.lab.disk("n1", "c0t5d0s6", "ok")
+    site.until("n1 has a new long lease", lambda: (site.status("n1").get("lease_s") or 0) > 60)
+    assert site.said("LEADER-LOST", "n1") or site.said("LEADER-ELECTED", "n1"), "the pause did not cost the quorum"
+    site.lab.boot("n2")
+    site.until("n2 has joined", lambda: site.status("n2").get("lease_s"))
+    site.until("the wait is short again", lambda: site.status("n1")["timeouts"]["wait_s"] == 10, 10)
+    assert not site.was_reset("n1") and site.has_address("n1") and site.method_runs("n1") == runs
 
 
 @pytest.mark.slow
