@@ -5,7 +5,6 @@ lab.
 """
 
 import contextlib
-import fcntl
 import functools
 import importlib
 import importlib.metadata
@@ -17,17 +16,18 @@ import shutil
 import stat
 import subprocess
 import sys
-import tempfile
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from types import ModuleType
 
-from sunlab import host_python
+from sunlab import host_python, layer_cache
 from sunlab.holdlwps import add_fork_model
 from sunlab.ips.installation import Installation
 from sunlab.ips.installation import to_merged_usr as to_merged_usr
 from sunlab.ips.manifest import Action, Manifest
+from sunlab.layer_cache import Input
+from sunlab.layer_cache import locked as _locked
 from sunlab.platform import PLATFORMS, UNDOCUMENTED_DUMP_FILE
 from sunlab.standin import build as standin
 
@@ -41,9 +41,12 @@ SYSTEM_PYTHON = "/usr/bin/python3"
 #: /bin/sh and /sbin/sh of Solaris and illumos.
 SYSTEM_SHELL = "/usr/bin/ksh93"
 TOOLS = PARTS / "pkg"
-#: Cache of the bundled wheels and the proto area, shared by all labs.
+#: Cache of the bundled wheels, the proto area and the layers of images, shared by all labs.
 CACHE = Path(sys.prefix, "var/cache/sunlab") if INSTALLED else PARTS / ".cache"
 PROTO = CACHE / "proto"
+LAYERS = CACHE / "layers"
+#: This file changes with every Debian package, such as the compiler and the commands that an image copies.
+DPKG_STATUS = Path("/var/lib/dpkg/status")
 #: Debian's own Python libraries, which a Solaris or illumos host does not have.
 DEBIAN_PACKAGES = "usr/lib/python3/dist-packages"
 #: This machine may run Sundog itself. A node must not inherit its configuration or its state.
@@ -148,8 +151,9 @@ def build(image: Path, preinstalled: bool = True) -> None:
     image.mkdir(parents=True, exist_ok=True)
     host_python.install(image, CACHE, "/usr/bin")
     host_python.add_distribution_python(image)
-    archive = _archive(install_product if preinstalled else None)
-    subprocess.run(["tar", "-xp", "-C", str(image)], input=archive, check=True)
+    layer_cache.unpack(LAYERS / "lab", lambda: [HERE, DPKG_STATUS], _install_lab, image)
+    if preinstalled:
+        install_product(image)
     for name in (DEBIAN_PACKAGES, *SUNDOG_STATE):
         hide_lower_layer(image / name)
 
@@ -161,17 +165,6 @@ def hide_lower_layer(path: Path) -> None:
     else:
         path.parent.mkdir(parents=True, exist_ok=True)
         os.mknod(path, stat.S_IFCHR, os.makedev(0, 0))
-
-
-@functools.cache
-def _archive(install: Callable[[Path], None] | None) -> bytes:
-    """Return the image as a tar archive. It is built once per process, because unpacking takes a tenth of the time."""
-    with tempfile.TemporaryDirectory() as directory:
-        os.chmod(directory, 0o755)
-        _install_lab(Path(directory))
-        if install:
-            install(Path(directory))
-        return subprocess.run(["tar", "-c", "-C", directory, "."], stdout=subprocess.PIPE, check=True).stdout
 
 
 def _install_lab(image: Path) -> None:
@@ -294,6 +287,37 @@ def precompile(directory: Path) -> None:
 
 def install_product(image: Path, python: str = sys.executable) -> None:
     """Lay the package out as pkg/build does, with byte code for `python`, and install it as pkg does."""
+    image.mkdir(parents=True, exist_ok=True)
+    date = time.strftime("%Y-%m-%d")
+    directories = sorted(os.path.relpath(directory, image) for directory, _, _ in os.walk(image))
+
+    def list_inputs() -> Iterator[Input]:
+        yield from list_package_inputs()
+        yield from (date, os.path.realpath(python), DPKG_STATUS, Path("/etc/passwd"), Path("/etc/group"), *directories)
+        yield repr([os.path.exists(f"/{name}") for name in SUNDOG_STATE])
+
+    def install(layer: Path) -> None:
+        for name in directories:  # pkg records which directories exist only for its packages
+            (layer / name).mkdir(exist_ok=True)
+            shutil.copymode(image / name, layer / name)
+        _install_package(layer, python, date)
+
+    layer_cache.unpack(LAYERS / "package", list_inputs, install, image)
+
+
+def list_package_inputs() -> Iterator[Input]:
+    """Yield the files that the package is made from, and the code that lays it out, publishes and installs it."""
+    with _build_tools() as (layout, _):
+        source = layout.Source(PARTS, HERE.parent)
+        yield from (PARTS / "pkg", TOOLS, layout.manpages.REFERENCE, Path(__file__), Path(__file__).with_name("ips"))
+        try:
+            for manifest in ("pkg/sundog.p5m", "pkg/clusterpro.p5m"):
+                yield from (content for _, content in layout.from_tree(source, manifest))
+        except FileNotFoundError as error:
+            raise ImageError(f"{PACKAGE}: {error.filename} is not there; run pkg/generate") from error
+
+
+def _install_package(image: Path, python: str, date: str) -> None:
     with _build_tools() as (layout, _), _locked(CACHE):
         wheels = runpy.run_path(str(PARTS / "pkg/wheels.py"))  # an earlier release gets its own libraries
         try:
@@ -302,11 +326,8 @@ def install_product(image: Path, python: str = sys.executable) -> None:
             raise ImageError(str(error)) from error
         source = layout.Source(PARTS, HERE.parent)
         version = runpy.run_path(str(HERE.parent / "sundog/version.py"))["VERSION"]
-        release = layout.Release(version, "lab", time.strftime("%Y-%m-%d"))
-        try:
-            actions = layout.lay_out(source, release, carried, [python], PROTO)
-        except FileNotFoundError as error:
-            raise ImageError(f"{PACKAGE}: {error.filename} is not there; run pkg/generate") from error
+        release = layout.Release(version, "lab", date)
+        actions = layout.lay_out(source, release, carried, [python], PROTO)
         commands = layout.lay_out_clusterpro(source, release, PROTO)
         manifests = [Manifest(Action(*action) for action in package) for package in (actions, commands)]
         manifests.append(Manifest.parse((PARTS / "pkg/state.p5m").read_text(encoding="utf-8")))
@@ -321,14 +342,6 @@ def _build_tools() -> Iterator[tuple[ModuleType, ModuleType]]:
         yield importlib.import_module("layout"), importlib.import_module("wheels")
     finally:
         sys.path.remove(str(TOOLS))
-
-
-@contextlib.contextmanager
-def _locked(directory: Path) -> Iterator[None]:
-    directory.mkdir(parents=True, exist_ok=True)
-    with open(directory / "lock", "w", encoding="ascii") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        yield
 
 
 def add_python_packages(image: Path, names: Sequence[str]) -> None:

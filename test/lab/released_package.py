@@ -38,6 +38,7 @@ def installing_release(commit: str, folder: Path, *, with_old_python: bool = Fal
             change.setattr(image, "PROTO", image.CACHE / f"proto-{commit[:8]}")
             install(target, os.path.realpath("/usr/bin/python3") if with_old_python else sys.executable)
         if with_old_python:
+            (target / "usr/bin" / host_python.NAME).unlink(missing_ok=True)
             image.hide_lower_layer(target / "usr/bin" / host_python.NAME)
 
     with pytest.MonkeyPatch.context() as change:
