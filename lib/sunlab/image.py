@@ -5,7 +5,6 @@ lab.
 """
 
 import contextlib
-import functools
 import importlib
 import importlib.metadata
 import importlib.util
@@ -21,7 +20,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from types import ModuleType
 
-from sunlab import host_python, layer_cache
+from sunlab import host_python, layer_cache, query_server
 from sunlab.holdlwps import add_fork_model
 from sunlab.ips.installation import Installation
 from sunlab.ips.installation import to_merged_usr as to_merged_usr
@@ -120,6 +119,7 @@ COMMANDS.update({"usr/sbin/stmfadm": "stmfadm", "usr/sbin/itadm": "itadm", "usr/
 COMMANDS.update({f"usr/sbin/{name}": "useradd" for name in ("useradd", "usermod", "roleadd", "rolemod")})
 COMMANDS.update({f"usr/bin/{name}": name for name in ("pkg", "pkgrepo", "pkgsend", "pkgrecv")})
 COMMANDS["usr/lib/sunlab/credentials"] = "credentials"
+COMMANDS["usr/lib/sunlab/mnttab"] = "_mnttab"
 
 #: Commands that only nodes of one platform have.
 PLATFORM_COMMANDS = {"solaris": {"usr/sbin/svcbundle": "svcbundle", "usr/sbin/netadm": "netadm"}}
@@ -184,7 +184,7 @@ def _install_lab(image: Path) -> None:
     _add_door_client(image)
     add_fork_model(image)
     standin.install(image)
-    write_script(image / "usr/lib/sunlab/mnttab", LAUNCHER.format(python=SYSTEM_PYTHON, name="_mnttab"))
+    _add_query_client(image)
     add_zfs_commands(image)
     for name in ("procps/pgrep", "procps/ps", "coreutils/od"):  # the lab's commands of these names run them
         copy = image / "usr/lib/sunlab" / name
@@ -229,6 +229,17 @@ def _add_door_client(image: Path) -> None:
             os.link(client, image / path)
 
 
+def _add_query_client(image: Path) -> None:
+    """Put the client of query_server.py in front of the commands that it serves."""
+    client = "usr/lib/sunlab/query-client"
+    subprocess.run(["gcc", "-Wall", "-o", image / client, HERE / "query_client.c"], check=True)
+    for path, name in COMMANDS.items():
+        if name in query_server.QUERIES:
+            program = f"usr/lib/sunlab/commands/{os.path.basename(path)}"
+            (image / path).rename(image / program)
+            write_script(image / path, f"#!/{client} {name} /{program}\n")
+
+
 def add_platform(platform: str, layer: Path) -> None:
     """Add the files that are specific to `platform` to a node's own layer."""
     (layer / "etc/sunlab-platform").write_text(f"{platform}\n")
@@ -264,7 +275,6 @@ def write_script(path: Path, text: str) -> None:
     path.chmod(0o755)
 
 
-@functools.cache
 def compile_source(directory: Path) -> None:
     """Compile the source once for all labs, if possible.
 

@@ -14,7 +14,7 @@ import tty
 from collections.abc import Callable, Mapping
 from pathlib import Path
 
-from sunlab import _boot_environments, linux
+from sunlab import _boot_environments, linux, query_server
 from sunlab.fault import _crash_dumps
 from sunlab.linux import MS_BIND, MS_PRIVATE, MS_REC
 from sunlab.process_calls import exec_python
@@ -26,6 +26,7 @@ ZFS_SOCKET = "/run/zfs/zfs_socket"
 CACHE = "/var/lib/zfs/zpool.cache"
 SHARETAB = "/etc/dfs/sharetab"
 BOOT = "import sys; sys.path.insert(0, '/usr/lib/sunlab/lib'); from sunlab.init import main; main()"
+SERVE_QUERIES = "import sys; sys.path.insert(0, '/usr/lib/sunlab/lib'); from sunlab.query_server import main; main()"
 
 
 def prepare(
@@ -123,6 +124,7 @@ def main() -> None:
     if os.path.exists(SHARETAB):
         os.unlink(SHARETAB)
     links = renamed_disks.link_cached_disks(CACHE) if os.path.exists(CACHE) else []
+    start_query_server()
     start_zfs()
     # The cached pools are imported by now. On Solaris, svc:/system/filesystem/local mounts them.
     if os.path.exists(CACHE):
@@ -132,6 +134,18 @@ def main() -> None:
     from sunlab.smf import startd
 
     startd.run()
+
+
+def start_query_server() -> None:
+    if os.fork() == 0:
+        try:
+            os.setsid()
+            null = os.open("/dev/null", os.O_RDWR)
+            for stream in range(3):
+                os.dup2(null, stream)
+            exec_python(query_server.NAME, SERVE_QUERIES, [], {"LC_ALL": "C"})
+        finally:
+            os._exit(1)
 
 
 def start_zfs() -> None:

@@ -16,6 +16,7 @@ KERNEL_PROCESSES = (
     "zfs-fuse",
     "sunlab-disks",
     "sunlab-nfs",
+    "sunlab-queries",
 )  # These processes stand in for parts of the Solaris kernel.
 SIGTERM_GRACE_S = 5.0  # The time that halt.c gives processes after SIGTERM.
 FLUSH_TIMEOUT_S = 2.0  # A hung disk delays the halt by at most this long.
