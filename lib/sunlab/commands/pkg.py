@@ -185,8 +185,8 @@ def _print_unless_quiet(options: Options, text: str) -> None:
 
 
 def _select_installed(patterns: Sequence[str], subcommand: str, image: str = "/") -> tuple[list[Manifest], int]:
-    """Return the installed packages that match the patterns, and the exit status."""
-    installation = Installation(Path(image))
+    """Return the installed packages that match the patterns, with only their settings, and the exit status."""
+    installation = Installation(Path(image), only_settings=True)
     if patterns:
         base = Manifest.parse(f"set name=pkg.fmri value={plan.BASE_PACKAGE}")
         installation.packages.setdefault(base.fmri.name, base)

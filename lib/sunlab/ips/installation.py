@@ -35,11 +35,17 @@ class Difference(NamedTuple):
 
 
 class Installation:
-    def __init__(self, root: Path = Path("/")) -> None:
-        """Load the image at `root`, which is a node's root or a layer that will be mounted over this machine's root."""
+    def __init__(self, root: Path = Path("/"), *, only_settings: bool = False) -> None:
+        """Load the image at `root`, which is a node's root or a layer that will be mounted over this machine's root.
+
+        `only_settings` skips the thousands of other actions, for a caller that only lists packages.
+        """
         self.root = root
         self.folder = root / "var/pkg"
-        manifests = (Manifest.parse(path.read_text(encoding="utf-8")) for path in self.folder.glob("installed/*"))
+        texts = [path.read_text(encoding="utf-8") for path in self.folder.glob("installed/*")]
+        if only_settings:
+            texts = ["\n".join(line for line in text.splitlines() if line.startswith("set ")) for text in texts]
+        manifests = map(Manifest.parse, texts)
         self.packages = {manifest.fmri.name: manifest for manifest in manifests}
         state = json.loads((self.folder / _STATE).read_text()) if (self.folder / _STATE).exists() else {}
         #: Name -> its "origins" and "properties". The publisher of the operating system is not among them.

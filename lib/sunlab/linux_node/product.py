@@ -4,21 +4,21 @@ Running pip would take longer than most tests, and would need a network. The com
 therefore read from Sundog's metadata, and the libraries are copied from the Python environment that runs the lab.
 """
 
-import functools
 import importlib.metadata
 import re
 import shutil
 import subprocess
 import sys
-import tempfile
 import venv
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from functools import partial
 from pathlib import Path
 
-from sunlab import host_python
+from sunlab import host_python, layer_cache
 from sunlab.image import (
     CACHE,
     HERE,
+    LAYERS,
     PACKAGE,
     PARTS,
     ImageError,
@@ -44,25 +44,36 @@ def install(image: Path, preinstalled: bool, python_packages: Sequence[str]) -> 
     host_python.install(image, CACHE, "/usr/local/bin")
     environment = image / ENVIRONMENT.lstrip("/")
     environment.mkdir(parents=True)
-    subprocess.run(["tar", "-xp", "-C", str(environment)], input=_archive(preinstalled), check=True)
+    layer_cache.unpack(
+        LAYERS / "linux", partial(_list_inputs, preinstalled), partial(_build_environment, preinstalled), environment
+    )
     copy_distributions(environment / _SITE_PACKAGES, python_packages)
     if preinstalled:
         (image / "usr/local/bin/sundog").symlink_to(f"{ENVIRONMENT}/bin/sundog")
 
 
-@functools.cache
-def _archive(preinstalled: bool) -> bytes:
-    """Return the virtual environment as a tar archive, which is built once for each process."""
-    with tempfile.TemporaryDirectory() as directory:
-        environment = Path(directory)
-        venv.EnvBuilder(symlinks=True).create(environment)
-        _use_python_of_node(environment)
-        for script in (environment / "bin").glob("[Aa]ctivate*"):
-            script.write_text(script.read_text(encoding="utf-8").replace(directory, ENVIRONMENT), encoding="utf-8")
-        if preinstalled:
-            _install_sundog(environment)
-        command = ["tar", "-c", "--mode=a+rX", "-C", directory, "."]
-        return subprocess.run(command, stdout=subprocess.PIPE, check=True).stdout
+def _list_inputs(preinstalled: bool) -> Iterator[layer_cache.Input]:
+    yield from (str(preinstalled), HERE, HERE.parent / "sundog")
+    for source, target in _list_manual_pages():
+        yield from (PARTS / source, target)
+    for distribution in importlib.metadata.distributions():
+        yield from (distribution.read_text(name) or "" for name in ("RECORD", "requires.txt", "entry_points.txt"))
+
+
+def _list_manual_pages() -> list[tuple[str, str]]:
+    """Return the source of each page that the console shows, and its path in the library."""
+    manifest = PACKAGE.read_text(encoding="utf-8")
+    return re.findall(r"^file (\S+) path=usr/lib/sundog/lib/(\S+/manual_pages/\S+)", manifest, re.M)
+
+
+def _build_environment(preinstalled: bool, environment: Path) -> None:
+    venv.EnvBuilder(symlinks=True).create(environment)
+    _use_python_of_node(environment)
+    for script in (environment / "bin").glob("[Aa]ctivate*"):
+        script.write_text(script.read_text(encoding="utf-8").replace(str(environment), ENVIRONMENT), encoding="utf-8")
+    if preinstalled:
+        _install_sundog(environment)
+    subprocess.run(["chmod", "-R", "a+rX", environment], check=True)
 
 
 def _use_python_of_node(environment: Path) -> None:
@@ -82,8 +93,7 @@ def _install_sundog(environment: Path) -> None:
     site_packages = environment / _SITE_PACKAGES
     compile_source(HERE.parent / "sundog")
     shutil.copytree(HERE.parent / "sundog", site_packages / "sundog")
-    manifest = PACKAGE.read_text(encoding="utf-8")
-    for source, target in re.findall(r"^file (\S+) path=usr/lib/sundog/lib/(\S+/manual_pages/\S+)", manifest, re.M):
+    for source, target in _list_manual_pages():
         (site_packages / target).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy2(PARTS / source, site_packages / target)
     copy_distributions(site_packages, required_names(distribution))
