@@ -11,6 +11,25 @@ from sunlab.platform import PLATFORMS
 Site.asks_each_s = 0.25
 
 
+def pytest_configure(config: pytest.Config) -> None:
+    config.addinivalue_line("markers", "only_on(platform): of the platforms of its fixture, the test runs on this one")
+
+
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    items[:] = [item for item in items if is_on_its_platform(item)]
+
+
+def is_on_its_platform(item: pytest.Item) -> bool:
+    marker = item.get_closest_marker("only_on")
+    if marker is None:
+        return True
+    (platform,) = marker.args
+    parameters = item.callspec.params.values() if hasattr(item, "callspec") else ()
+    if platform not in PLATFORMS or not any(name in parameters for name in PLATFORMS):
+        raise pytest.UsageError(f"{item.nodeid}: only_on needs a fixture for each platform, and one of their names")
+    return platform in parameters
+
+
 @pytest.fixture(scope="module", params=list(PLATFORMS))
 def example_platform(request: pytest.FixtureRequest) -> str:
     """Return each platform in turn. The test of an example passes it to `on_platform`."""

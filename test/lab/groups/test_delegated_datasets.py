@@ -1,4 +1,7 @@
-"""Nothing that a zone's root sets on its datasets keeps its pool from moving, or makes the host touch another path."""
+"""Nothing that a zone's root sets on its datasets keeps its pool from moving, or makes the host touch another path.
+
+Only the options of zfs differ between the platforms, so the other tests run on illumos.
+"""
 
 import shlex
 
@@ -13,7 +16,6 @@ DATASET = "tank/delegated"
 @pytest.fixture(scope="module", params=["illumos", "solaris11.4"])
 def built(request):
     with zone_site("dd", request.param) as site:
-        site.platform = request.param
         site.run(f"zfs create -o mountpoint=/data {DATASET}; zfs create -o canmount=off tank/spare")
         site.configure(zone=f"{ZONE}add dataset; set name={DATASET}; end\n")
         restart(site)
@@ -45,6 +47,7 @@ def test_mount_point_forges_no_row_of_zfs_list(site, forged):
     site.run("test -f /etc/sundog/cluster.yaml")
 
 
+@pytest.mark.only_on("illumos")
 def test_mount_point_forges_no_row_of_the_mount_table(site):
     """The forged mount would keep the pool from being stopped."""
     row = "swap - /tank/www/nested tmpfs - no rw"
@@ -53,9 +56,9 @@ def test_mount_point_forges_no_row_of_the_mount_table(site):
     restart(site)
 
 
+@pytest.mark.only_on("illumos")
 def test_host_mounts_nothing_that_the_zone_has_created_below_its_root(site):
-    if site.platform != "illumos":
-        pytest.skip("only the detach of illumos clears the property zoned")
+    """Only the detach of illumos clears the property zoned."""
     root = site.run(f"zfs list -H -o name {ROOT}")
     # The lab does not delegate a zone's root datasets, so the host acts for the zone.
     site.run(f"zfs create -o zoned=off -o canmount=noauto {root}/planted")

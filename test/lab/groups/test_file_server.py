@@ -1,6 +1,9 @@
-"""The example file-server, and its pool shared by sharenfs, with real servers and clients, while the group moves."""
+"""The example file-server, and its pool shared by sharenfs, with real servers and clients, while the group moves.
 
-import json
+The example meets its faults on Solaris, and sharenfs on illumos. illumos lists and removes an SMB share differently, so
+the example is also started and moved there.
+"""
+
 import os
 import sys
 from collections.abc import Iterator
@@ -13,6 +16,7 @@ import yaml
 from lab import file_clients
 from lab.example import Example, on_platform
 from lab.site import Site
+from sundog.errors import SundogError
 from sunlab.demo.shop import write_key
 from sunlab.lab import Lab
 
@@ -110,7 +114,10 @@ def wait_for_first_start(site: Site) -> None:
 
 
 def does_disk_vote(site: Site) -> bool:
-    quorum = json.loads(site.sh("n1", "sundog quorum status --json", check=False) or "{}")
+    try:
+        quorum = site.control("n1").quorum()
+    except SundogError:
+        return False
     return bool(quorum.get("holders", {}).get("disk1", {}).get("votes")) and not quorum["changing"]
 
 
@@ -118,14 +125,33 @@ def run_client(site: Site, *arguments: str) -> str:
     return site.lab.exec("client", [*CLIENT, *arguments], timeout=WITHIN_S).stdout.strip()
 
 
+def assert_access_is_limited(site: Site) -> None:
+    """Only the shared directories are served, and only to the clients in the access list."""
+    assert "MNT3ERR_ACCES" in run_client(site, "mount-nfs", ADDRESS, "/tank/documents")
+    assert "MNT3ERR_ACCES" in run_client(site, "mount-nfs", "192.168.7.1", "/tank/projects")
+    assert run_client(site, "open-smb", "192.168.7.1", *SMB_LOGIN) == "AccessDenied"
+
+
+def assert_n1_shares_nothing(site: Site) -> None:
+    """The old owner's servers still run, but have nothing to offer."""
+    assert "MNT3ERR_ACCES" in run_client(site, "mount-nfs", "10.0.0.1", "/tank/projects")
+    assert run_client(site, "open-smb", "10.0.0.1", *SMB_LOGIN) == "BadNetworkName"
+
+
+def wait_for_monitors(site: Site, owner: str) -> None:
+    def are_good() -> bool:
+        monitors = site.status(owner)["groups"]["files"]["monitors"]
+        return [monitors.get(name, {}).get("state") for name in ("nfs", "smb")] == ["good", "good"]
+
+    site.until("the monitors reach both shares", are_good, WITHIN_S)
+
+
+@pytest.mark.only_on("solaris11.4")
 def test_clients_keep_their_writes_and_locks_through_a_restart_a_switchover_and_a_power_cut(
     site: Site, tmp_path: Path
 ) -> None:
     start_example(site)
-    # Only the shared directories are served, and only to the clients in the access list.
-    assert "MNT3ERR_ACCES" in run_client(site, "mount-nfs", ADDRESS, "/tank/documents")
-    assert "MNT3ERR_ACCES" in run_client(site, "mount-nfs", "192.168.7.1", "/tank/projects")
-    assert run_client(site, "open-smb", "192.168.7.1", *SMB_LOGIN) == "AccessDenied"
+    assert_access_is_limited(site)
 
     # The monitor lists only the top directory, so a new owner must find this file by its handle alone.
     site.sh("n1", "cd /tank/projects && mkdir deep && touch deep/locked && chown ann deep/locked")
@@ -148,9 +174,7 @@ def test_clients_keep_their_writes_and_locks_through_a_restart_a_switchover_and_
     site.until_fit("n2", "n1", WITHIN_S)
     EXAMPLE.follow(site, "Test a switchover")
     wait_for_clients("n2", reclaims=2)
-    # The old owner's servers still run, but have nothing to offer.
-    assert "MNT3ERR_ACCES" in run_client(site, "mount-nfs", "10.0.0.1", "/tank/projects")
-    assert run_client(site, "open-smb", "10.0.0.1", *SMB_LOGIN) == "BadNetworkName"
+    assert_n1_shares_nothing(site)
 
     site.until_fit("n1", "n2", WITHIN_S)
     site.lab.kill("n2")
@@ -159,12 +183,18 @@ def test_clients_keep_their_writes_and_locks_through_a_restart_a_switchover_and_
     for directory, writer in writers.items():
         acknowledged = b"".join(map(file_clients.format_record, range(writer.count_lines()))).decode()
         assert site.sh("n1", f"cat {directory}/{file_clients.RECORDS_FILE}")[: len(acknowledged)] == acknowledged
+    wait_for_monitors(site, "n1")
 
-    def are_monitors_good() -> bool:
-        monitors = site.status("n1")["groups"]["files"]["monitors"]
-        return [monitors.get(name, {}).get("state") for name in ("nfs", "smb")] == ["good", "good"]
 
-    site.until("the monitors reach both shares", are_monitors_good, WITHIN_S)
+@pytest.mark.only_on("illumos")
+def test_shares_follow_a_switchover(site: Site) -> None:
+    start_example(site)
+    assert_access_is_limited(site)
+    site.until_fit("n2", "n1", WITHIN_S)
+    EXAMPLE.follow(site, "Test a switchover")
+    site.until("the group is online on n2", lambda: site.owner("n2") == "n2", WITHIN_S)
+    wait_for_monitors(site, "n2")
+    assert_n1_shares_nothing(site)
 
 
 def apply_resources(site: Site, resources: dict[str, Any]) -> None:
@@ -176,6 +206,7 @@ def apply_resources(site: Site, resources: dict[str, Any]) -> None:
     site.lab.exec("n1", ["sundog", "apply", "--yes", "/root/next.yaml"], timeout=WITHIN_S)
 
 
+@pytest.mark.only_on("illumos")
 def test_sharenfs_is_checked_and_its_clients_keep_their_locks(site: Site, tmp_path: Path) -> None:
     def read_group() -> dict[str, Any]:
         return site.status("n1").get("groups", {}).get("files", {})

@@ -1,4 +1,8 @@
-"""`exec` and `service` resources with the key `zone`."""
+"""`exec` and `service` resources with the key `zone`.
+
+zlogin, the query of a zone's services and the detection of a halt differ between the platforms, so a start, a stop, a
+reboot and a halt run on both. Each other test runs on one.
+"""
 
 import pytest
 
@@ -72,6 +76,7 @@ def test_restart_ends_everything_that_the_start_began(site):
     assert list_servers(site)[7003] == before[7003]
 
 
+@pytest.mark.only_on("illumos")
 def test_stop_ends_everything_without_the_help_of_a_later_start(site):
     site.configure(*(line for line in LINES if not line.startswith("daemon:")))
     remaining = list_servers(site)
@@ -80,6 +85,7 @@ def test_stop_ends_everything_without_the_help_of_a_later_start(site):
     assert [number for number in SERVERS if remaining[number]] == [7000, 7003]
 
 
+@pytest.mark.only_on("solaris11.4")
 def test_dead_main_process_and_failed_probe_are_recovered(site):
     def has_probe_passed():
         checks = site.status("n1")["groups"]["web"]["watch"]
@@ -116,6 +122,7 @@ def test_group_stops_after_its_zone_has_halted(site):
     wait_until_replaced(site, {})
 
 
+@pytest.mark.only_on("illumos")
 def test_command_that_calls_zlogin_itself_runs_once_after_a_restart(site):
     site.configure(*LINES, "old: {type: exec, start: '/usr/sbin/zlogin web1 exec sleep 7777 &', needs: [zone]}")
     listing = "pgrep -f '^sleep 7777'"

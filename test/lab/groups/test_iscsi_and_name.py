@@ -1,4 +1,7 @@
-"""The example iscsi-target, with a name in a real BIND added. Initiators see the same disks wherever it runs."""
+"""The example iscsi-target, with a name in a real BIND added. Initiators see the same disks wherever it runs.
+
+COMSTAR's commands are the same on both platforms, so the faults run on Solaris, and illumos only starts the example.
+"""
 
 import json
 import re
@@ -110,16 +113,29 @@ def move(site: Site, away: str, to: str, guids: list[str]) -> None:
     assert sh(site, away, "stmfadm list-lu; stmfadm list-target; zpool list") == "no pools available\n"
 
 
-def test_initiators_find_the_same_disk_and_name_after_a_switchover_and_a_failover(site: Site) -> None:
+def start_example(site: Site) -> list[str]:
+    """Create the volumes and start the cluster, which serves them on n1. Return their GUIDs."""
     # The pool stays imported until the coordinators first start, and COMSTAR's services have never run.
     guids = re.findall(r"Logical unit created: (\w+)", EXAMPLE.follow(site, "Create the volumes"))
     assert len(guids) == 2
-    boots = site.lab.init_pids()
     site.start()
-    first = site.until("the group is online", lambda: site.owner("n1"), WITHIN_S)
-    second = next(node for node in NODES if node != first)
-    assert_served(site, first, guids)
-    assert first == "n1"
+    assert site.until("the group is online", lambda: site.owner("n1"), WITHIN_S) == "n1"
+    assert_served(site, "n1", guids)
+    return guids
+
+
+@pytest.mark.only_on("illumos")
+def test_initiators_find_the_disks_and_the_name(site: Site) -> None:
+    boots = site.lab.init_pids()
+    start_example(site)
+    assert site.lab.init_pids() == boots
+
+
+@pytest.mark.only_on("solaris11.4")
+def test_initiators_find_the_same_disk_and_name_after_a_switchover_and_a_failover(site: Site) -> None:
+    boots = site.lab.init_pids()
+    guids = start_example(site)
+    first, second = NODES
     guids += re.findall(r"Logical unit created: (\w+)", EXAMPLE.follow(site, "Add a volume"))
     site.until("the new volume is served", lambda: site.sh(first, f"stmfadm list-view -l {guids[2]}", False), WITHIN_S)
     move(site, first, second, guids)

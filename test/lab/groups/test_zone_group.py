@@ -1,4 +1,7 @@
-"""A group with a zone starts with its address, and stops in order, also when its host shuts down."""
+"""A group with a zone starts with its address, and stops in order, also when its host shuts down.
+
+The tests run on both platforms, except that of the VNIC, in which no zone runs.
+"""
 
 import pytest
 
@@ -51,6 +54,7 @@ def test_zone_outlives_its_dependents_at_the_shutdown_of_an_upgraded_host(site):
     site.configure()
 
 
+@pytest.mark.only_on("illumos")
 def test_crashed_host_deletes_the_vnic_that_its_zone_had_borrowed(site):
     site.run("sundog group offline web")
     site.run("dladm create-vnic -l net0 web0; sync")

@@ -1,4 +1,7 @@
-"""The real ansible-core runs the playbooks of examples/ansible against two hosts that have no Sundog yet."""
+"""The real ansible-core runs the playbooks of examples/ansible against two hosts that have no Sundog yet.
+
+Both platforms are built. The later runs are on Solaris, because test_patching.py patches illumos.
+"""
 
 import re
 import shutil
@@ -112,6 +115,13 @@ def read_store_ids(site):
     return {name: voter["life"] for name, voter in site.control("n2").quorum()["holders"].items()}
 
 
+@pytest.mark.only_on("illumos")
+def test_playbook_builds_a_pair(site, tmp_path):
+    assert Admin(tmp_path, site.lab).run("Build the pair")[0]
+    site.sh("n1", "sundog group serves-here data")
+
+
+@pytest.mark.only_on("solaris11.4")
 def test_playbooks_build_a_pair_change_nothing_the_second_time_and_patch_it(site, tmp_path):
     admin = Admin(tmp_path, site.lab)
     assert admin.run("Build the pair")[0]

@@ -1,4 +1,8 @@
-"""Drills of the two replicated examples, which replace each other on the same hosts. The tests run in this order."""
+"""Drills of the two replicated examples, which replace each other on the same hosts. The tests run in this order.
+
+The drill of the zone runs on both platforms, and those of the database on illumos. test_two_sites.py has a drill of a
+database on Solaris.
+"""
 
 import json
 import time
@@ -118,6 +122,7 @@ def add_setting(site, line):
     site.lab.exec("n1", ["/bin/sh", "-c", "cat >> /tank/pgdata/15/postgresql.conf"], input=f"{line}\n")
 
 
+@pytest.mark.only_on("illumos")
 def test_database_passes_under_writes_while_rounds_go_on(site):
     hold_drill(site)
     show = f"cd /; su postgres -c '{POSTGRES}/psql -XAt -h /var/sundog-drill/*/.run-*/server -c \"SHOW %s\"'"
@@ -131,6 +136,7 @@ def test_database_passes_under_writes_while_rounds_go_on(site):
     assert site.sh("n2", "ls /tmp/archived /tank/pgdata/space /var/log/sundog-postgresql* 2>/dev/null", False) == ""
 
 
+@pytest.mark.only_on("illumos")
 def test_neither_the_database_nor_a_command_can_use_the_network(site):
     set_command(
         site,
@@ -143,6 +149,7 @@ END
     assert await_drill(site)[1]["command", "script"]["text"] == "2"
 
 
+@pytest.mark.only_on("illumos")
 def test_missing_library_fails_with_the_cause_and_sends_an_alert(site):
     site.apply("n1", "alerts:\n", f"alerts:\n{ALERT}")
     add_setting(site, "shared_preload_libraries = 'shop_audit'")
@@ -166,6 +173,7 @@ def limited(site, limit):
     site.apply("n1", line, "")
 
 
+@pytest.mark.only_on("illumos")
 def test_time_limit_ends_a_drill(site):
     set_command(site, HOLD)
     with limited(site, "timeout: 3s"):
@@ -174,6 +182,7 @@ def test_time_limit_ends_a_drill(site):
     assert (end["outcome"], end["text"]) == ("failed", "the drill has reached its time limit of 3 s")
 
 
+@pytest.mark.only_on("illumos")
 def test_space_limit_counts_the_deleted_data_that_the_clone_retains(site):
     site.sh("n1", "dd if=/dev/urandom of=/tank/pgdata/noise bs=1024k count=16")
     site.sync("n1")
@@ -185,6 +194,7 @@ def test_space_limit_counts_the_deleted_data_that_the_clone_retains(site):
     assert (end["outcome"], end["text"]) == ("failed", "the drill has reached its space limit of 16 MiB")
 
 
+@pytest.mark.only_on("illumos")
 def test_drill_gives_way_when_a_cloned_dataset_is_destroyed(site):
     hold_drill(site)
     site.until("the dataset is destroyed", lambda: site.sh("n1", "zfs destroy -r tank/pgdata/spare && echo ok", False))
@@ -193,6 +203,7 @@ def test_drill_gives_way_when_a_cloned_dataset_is_destroyed(site):
     assert site.sh("n2", "zfs list -H -o name | egrep 'spare|kept'", False) == ""
 
 
+@pytest.mark.only_on("illumos")
 def test_operators_shell_in_the_clone_does_not_prevent_the_removal(site):
     hold_drill(site)
     shell = "cd /var/sundog-drill/*/tank/pgdata && rm /tmp/holding && exec sleep 600"
@@ -201,6 +212,7 @@ def test_operators_shell_in_the_clone_does_not_prevent_the_removal(site):
     assert await_drill(site)[0]["outcome"] == "passed"
 
 
+@pytest.mark.only_on("illumos")
 def test_crash_of_the_standby_leaves_nothing(site):
     hold_drill(site)
     site.lab.kill("n2")
@@ -209,6 +221,7 @@ def test_crash_of_the_standby_leaves_nothing(site):
     site.until("the clone is removed", lambda: not list_remains(site))
 
 
+@pytest.mark.only_on("illumos")
 def test_power_cut_of_the_owner_ends_the_drill_and_fails_over_within_max_loss(site):
     """The drill's own processes are frozen meanwhile, which shows that the takeover does not wait for them."""
     hold_drill(site)

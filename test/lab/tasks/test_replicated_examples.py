@@ -1,6 +1,7 @@
 """Follows the pages of the two replicated examples, which replace each other on the same hosts.
 
-The zone also boots on the standby after an update that clones and promotes its root.
+The zone also boots on the standby after an update that clones and promotes its root. That runs on both platforms.
+The database runs on Solaris, because test_drills.py starts it on illumos.
 """
 
 import pytest
@@ -99,6 +100,7 @@ def test_updated_zone_boots_after_a_takeover_and_moves_back(lab, example_platfor
     assert site.mounts("n2", "tank/web") == []
 
 
+@pytest.mark.only_on("solaris11.4")
 def test_database_keeps_its_rows_through_a_switchover(lab):
     site = ReplicaSite(lab, NODES, "db")
     install_postgresql(site)
