@@ -303,7 +303,8 @@ def install_product(image: Path, python: str = sys.executable) -> None:
 
     def list_inputs() -> Iterator[Input]:
         yield from list_package_inputs()
-        yield from (date, os.path.realpath(python), DPKG_STATUS, Path("/etc/passwd"), Path("/etc/group"), *directories)
+        yield from (DPKG_STATUS, Path("/etc/passwd"), Path("/etc/group"))
+        yield from (date, os.path.realpath(python), *directories)
         yield repr([os.path.exists(f"/{name}") for name in SUNDOG_STATE])
 
     def install(layer: Path) -> None:
