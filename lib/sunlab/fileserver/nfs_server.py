@@ -65,7 +65,8 @@ def start(rows: list[list[str]]) -> None:
     if os.spawnv(os.P_WAIT, RPCBIND, [RPCBIND]):
         raise ServerFailed("rpcbind does not start")
     arguments = [GANESHA, "-F", "-f", CONFIGURATION, "-L", LOG, "-p", f"{RUN_DIR}/pid", "-N", "NIV_EVENT"]
-    os.posix_spawn(GANESHA, arguments, {**os.environ, "LD_PRELOAD": SHIM}, setsid=True)
+    # The Pythons of conda-forge lack the option setsid of posix_spawn.
+    os.posix_spawn("/usr/bin/setsid", ["setsid", "env", f"LD_PRELOAD={SHIM}", *arguments], os.environ)
     wait_until(lambda: STARTED in read_text(LOG), f"the NFS server does not start; see {LOG}")
 
 
