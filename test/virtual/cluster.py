@@ -2,6 +2,8 @@
 
 import itertools
 import sys
+from contextlib import ExitStack
+from unittest.mock import patch
 
 from sundog import resource, runtime
 from sundog.config.load import parse
@@ -11,6 +13,7 @@ from virtual.devices import QuorumDevice
 from virtual.host_calls import redirect_host_calls
 from virtual.invariants import Invariants
 from virtual.machine import Machine
+from virtual.operators import Operator
 from virtual.process import Host, run_in_virtual_time, until
 
 KEY = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=\n"
@@ -33,6 +36,7 @@ class VirtualCluster:
         self.trace = []
         self.devices = {}
         self.mailbox = Mailbox()
+        self.operator = Operator(self)
         self.fenced_nodes = set()
         self.machines = []
         runtime.current().clusters.append(self)
@@ -100,8 +104,13 @@ class VirtualCluster:
         return bool(owner) and node in (None, owner) and is_known
 
 
-def run_cluster(tmp_path, source, scene, *, types=None, seed=None, within_s=3600.0, boots=True, kind=VirtualCluster):
-    """Build a cluster, boot it, and return the result of `await scene(cluster)`."""
+def run_cluster(
+    tmp_path, source, scene, *, types=None, seed=None, within_s=3600.0, boots=True, kind=VirtualCluster, patches=None
+):
+    """Build a cluster, boot it, and return the result of `await scene(cluster)`.
+
+    `patches` maps the dotted names of the product's constants or functions to their values during the run.
+    """
 
     async def play():
         cluster = kind(tmp_path, source, types)
@@ -109,7 +118,10 @@ def run_cluster(tmp_path, source, scene, *, types=None, seed=None, within_s=3600
             cluster.boot()
         return await scene(cluster)
 
-    return run_clusters(play(), within_s, seed)
+    with ExitStack() as stack:
+        for name, value in (patches or {}).items():
+            stack.enter_context(patch(name, value))
+        return run_clusters(play(), within_s, seed)
 
 
 def run_clusters(scene, within_s=3600.0, seed=None):

@@ -42,6 +42,9 @@ class FaultScript:
     def choice(self, name, among):
         return self.draw(name, lambda random: random.choice(among))
 
+    def chance(self, name, probability):
+        return self.draw(name, lambda random: random.random() < probability)
+
     def uniform(self, name, low, high):
         return self.draw(name, lambda random: random.uniform(low, high))
 

@@ -64,14 +64,13 @@ class Faults:
     # ---- operators
 
     async def run_command(self, machine, line):
-        machine.note(f"$ sundog {line}")
+        """Run a command, and remember the orders that excuse an outage."""
         words = line.split()
-        ran = await machine.sundog(*words)
+        ran = await self.cluster.operator.run(machine, line)
         if words[:2] == ["group", "offline"]:
             self.taken_offline.add(words[2])
         if "--for" in words:
             self.maintenance_until = self.cluster.scheduler.now + float(words[words.index("--for") + 1].rstrip("s"))
-        machine.note(f"'{line}' exits with {ran.status} {ran.err.strip()[-300:] if ran.status else ''}")
         return ran
 
     async def command(self, machine, forms=_COMMANDS):
@@ -95,9 +94,11 @@ class Faults:
             "cache": old.replace(self.extra_resource, "") if self.extra_resource in old else old + self.extra_resource,
         }
         name = self.script.choice("change", self.changes)
-        path = self.cluster.tmp_path / f"{name}-{number}.yaml"
-        path.write_text(changes[name])
-        await self.run_command(machine, f"apply {path} --yes --json")
+        await self._apply(machine, f"{name}-{number}", changes[name])
+
+    async def _apply(self, machine, name, source, *options):
+        path = self.cluster.operator.write_config(name, source)
+        await self.run_command(machine, " ".join([f"apply {path} --yes --json", *options]))
 
     async def do_chore(self, machine):
         name = self.script.choice("chore", list(CHORES))
@@ -290,7 +291,7 @@ class Faults:
             return names[:size], names[size:]
 
         first, second = self.script.draw("sides", draw_sides)
-        if self.script.draw("is_one_path", lambda random: random.random() < 0.25):
+        if self.script.chance("is_one_path", 0.25):
             self.cluster.network.cut(*[*first, *second][:2])
         else:
             self.cluster.partition(first, second, link=self.script.choice("link", (None, None, "private")))

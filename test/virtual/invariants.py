@@ -1,7 +1,9 @@
-"""The check that every virtual cluster runs, and the hooks for those of simulator_invariants.py."""
+"""The checks that every virtual cluster runs, and the hooks for those of simulator_invariants.py."""
 
 
 class Invariants:
+    checks_effects = False  # every random judge sets it
+
     def __init__(self, cluster):
         self.cluster = cluster
         self.waived = set()  # the rules that a scene breaks on purpose
@@ -26,7 +28,20 @@ class Invariants:
             self.fail("kept off", f"{unit.group}.{unit.resource} starts on {machine.name} after a requested stop")
 
     def check_effect(self, resource, effect):
-        """Called before a step of a start causes an effect."""
+        """Check, before a step of a start causes an effect, that no other host has an effect of that resource."""
+        for machine in self.cluster.machines if self.checks_effects else ():
+            for copy in machine.resources.values() if machine is not resource.machine else ():
+                if copy.effects and self._is_rival(copy, resource):
+                    self.fail(
+                        "two hosts",
+                        f"{resource.group}.{resource.name} gets its {effect} on {resource.machine.name}, "
+                        f"while {machine.name} has its {' and '.join(sorted(copy.effects))}",
+                    )
+
+    def _is_rival(self, copy, resource):
+        """As for I1, a host whose deadline has passed during a pause does not count."""
+        has_expired = copy.machine.failfast.has_expired or resource.machine.failfast.has_expired
+        return (copy.group, copy.name) == (resource.group, resource.name) and not has_expired
 
     def watch(self, machine):
         """Called before a new coordinator runs."""

@@ -12,7 +12,7 @@ from virtual.storm import Storm
 
 _REGRESSIONS = Path(__file__).parents[1] / "data/fault-scripts"
 _SEQUENCES = (Storm, JudgedSequence, ForecastSequence, ContainmentSequence, EffectSequence, DefectSequence)
-_KINDS = {kind.judge: kind for kind in _SEQUENCES}
+JUDGES = {kind.judge: kind for kind in _SEQUENCES}
 
 
 def list_regressions(judge):
@@ -26,9 +26,9 @@ def load_run(path):
     """Return the run that a script describes. Raise ValueError if the file is no script."""
     lines = read_lines(path)
     head = lines[0]
-    if head.get("judge") not in _KINDS or "seed" not in head:
-        raise ValueError(f"{path}:1: the first line needs a seed, and one of the judges {', '.join(_KINDS)}")
-    kind = _KINDS[head["judge"]]
+    if head.get("judge") not in JUDGES or "seed" not in head:
+        raise ValueError(f"{path}:1: the first line needs a seed, and one of the judges {', '.join(JUDGES)}")
+    kind = JUDGES[head["judge"]]
     if head.get("shape") not in kind.shapes:
         raise ValueError(f"{path}:1: the shape must be one of: {', '.join(kind.shapes)}")
     return kind(head["seed"], replayed=lines)

@@ -16,7 +16,6 @@ import io
 import random
 import sys
 import tempfile
-import time
 import traceback
 from collections import Counter
 from contextlib import redirect_stderr
@@ -25,20 +24,16 @@ from pathlib import Path
 from simulation.checks.exemptions import format_counts
 from virtual.comparison.command import compare_seeds
 from virtual.comparison.libraries import LibraryNotFound
-from virtual.containment.sequence import ContainmentSequence
-from virtual.defects.sequence import DefectSequence
-from virtual.effects.sequence import EffectSequence
-from virtual.forecast.sequence import ForecastSequence
-from virtual.judge.sequence import JudgedSequence
-from virtual.replay import load_run, run_as_scripted
-from virtual.storm import Storm
+from virtual.replay import JUDGES, load_run, run_as_scripted
+from virtual.report import report_seeds, say
 
-_INTERRUPTED = 130
-
-
-def say(text):
-    sys.stdout.write(f"{text}\n")
-    sys.stdout.flush()
+_OPTIONS = {
+    "forecast": "compare forecasts with real failovers and moves",
+    "client": "compare health and downtime with what a client sees",
+    "containment": "count what one faulty application costs the others",
+    "effects": "follow what failed starts and stops leave on the hosts",
+    "defects": "do planned work while applications could not start",
+}
 
 
 def run_storm(storm):
@@ -68,6 +63,33 @@ def replay(storm, options):
     return 1 if failure else 0
 
 
+def judge_seeds(seeds, options):
+    """Return the exit status."""
+    outcomes = Counter()
+    exemptions = Counter()
+
+    def find_failures():
+        for seed in seeds:
+            storm = JUDGES[options.judge](seed)
+            failure = run_storm(storm)
+            exemptions.update(storm.exemptions)
+            outcomes.update(storm.outcomes)
+            if options.trace:
+                say(storm.format_trace())
+            if failure:
+                say(f"seed {seed} ({storm.shape}): {failure}")
+                save_script(storm, options.out)
+            yield bool(failure)
+
+    def summarise():
+        if outcomes:
+            yield ", ".join(f"{count} {name}" for name, count in sorted(outcomes.items()))
+        yield format_counts(exemptions)
+
+    command = f"test/virtual/run --{options.judge}" if options.judge in _OPTIONS else "test/virtual/run"
+    return report_seeds(seeds, find_failures(), command, summarise)
+
+
 def main():
     parser = argparse.ArgumentParser(
         "test/virtual/run", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
@@ -80,11 +102,8 @@ def main():
     parser.add_argument("--seeds", type=int, default=1, metavar="COUNT", help="how many seeds to run (default: 1)")
     parser.add_argument("--trace", action="store_true", help="print the faults, commands and journals of each run")
     judge = parser.add_mutually_exclusive_group()
-    judge.add_argument("--forecast", action="store_true", help="compare forecasts with real failovers and moves")
-    judge.add_argument("--client", action="store_true", help="compare health and downtime with what a client sees")
-    judge.add_argument("--containment", action="store_true", help="count what one faulty application costs the others")
-    judge.add_argument("--effects", action="store_true", help="follow what failed starts and stops leave on the hosts")
-    judge.add_argument("--defects", action="store_true", help="do planned work while applications could not start")
+    for name, text in _OPTIONS.items():
+        judge.add_argument(f"--{name}", dest="judge", action="store_const", const=name, default="faults", help=text)
     judge.add_argument("--against", metavar="COMMIT", help="compare what users see with the library of a release")
     parser.add_argument(
         "--candidate",
@@ -108,55 +127,13 @@ def main():
             parser.error(f"--replay cannot read its script: {error}")
         return replay(storm, options)
     start = random.randrange(10**9) if options.new_seeds else options.seed
-    if options.against is not None:
-        seeds = range(start, start + options.seeds)
-        try:
-            return compare_seeds(seeds, options.against, options.candidate, options.jobs or 1, options.trace)
-        except LibraryNotFound as error:
-            parser.error(str(error))
-    kind, command = Storm, "test/virtual/run"
-    if options.client:
-        kind, command = JudgedSequence, f"{command} --client"
-    if options.forecast:
-        kind, command = ForecastSequence, f"{command} --forecast"
-    if options.containment:
-        kind, command = ContainmentSequence, f"{command} --containment"
-    if options.effects:
-        kind, command = EffectSequence, f"{command} --effects"
-    if options.defects:
-        kind, command = DefectSequence, f"{command} --defects"
-    outcomes = Counter()
-    failed = 0
-    finished = 0
-    virtual_s = 0.0
-    exemptions = Counter()
-    for seed in range(start, start + options.seeds):
-        try:
-            storm = kind(seed)
-            failure = run_storm(storm)
-        except KeyboardInterrupt:
-            say(f"interrupted; to continue: {command} --seed {seed} --seeds {options.seeds - finished}")
-            break
-        finished += 1
-        exemptions.update(storm.exemptions)
-        outcomes.update(storm.outcomes if options.forecast or options.effects or options.defects else ())
-        virtual_s += storm.cluster.scheduler.now
-        if options.trace:
-            say(storm.format_trace())
-        if failure:
-            failed += 1
-            say(f"seed {seed} ({storm.shape}): {failure}\n  to repeat it: {command} --seed {seed} --trace")
-            save_script(storm, options.out)
-    if outcomes:
-        say(", ".join(f"{count} {name}" for name, count in sorted(outcomes.items())))
-    say(format_counts(exemptions))
-    say(
-        f"{failed} of {finished} seeds from {start} failed; "
-        f"{virtual_s:.0f} virtual seconds took {time.process_time():.0f} s of processor time"
-    )
-    if failed:
-        return 1
-    return 0 if finished == options.seeds else _INTERRUPTED
+    seeds = range(start, start + options.seeds)
+    if options.against is None:
+        return judge_seeds(seeds, options)
+    try:
+        return compare_seeds(seeds, options.against, options.candidate, options.jobs or 1, options.trace)
+    except LibraryNotFound as error:
+        parser.error(str(error))
 
 
 if __name__ == "__main__":

@@ -1,60 +1,43 @@
 """One seeded run: random faults on whole coordinators, and then the checks that the cluster recovers.
 
-Besides the invariants of simulator_invariants.py, these must hold:
+Besides the rules of seeded_run.py and the invariants of simulator_invariants.py, these must hold:
 
-* No coordinator, method or command fails with an unexpected exception.
 * Without a fault, operators' commands reset no host.
-* Every command ends.
 * When the faults are over, the cluster recovers without help (recovery.py).
 """
 
 import asyncio
-import random
-from collections import Counter
 
-from virtual.cluster import run_cluster
-from virtual.fault_script import FaultScript
 from virtual.faults import Faults
 from virtual.recovery import RecoveryJudge, find_stopped_groups
+from virtual.seeded_run import SeededRun
 from virtual.shapes import SHAPES
 from virtual.simulator_invariants import SimulatorInvariants
 
 STORM_S = 60.0
 _POLL_S = 0.02
 _CHORES_PER_FAULT = 0.15
-_COMMANDS_END_S = 1500.0
 
 
-class Storm:
-    """`replayed` has the lines of a fault script, which take the place of the random faults."""
-
+class Storm(SeededRun):
     judge = "faults"
     shapes = SHAPES
     steady_s = 3.0  # how long the recovered cluster is watched
 
     def __init__(self, seed, replayed=()):
-        self.seed = seed
-        self.exemptions = Counter()
-        self._random = random.Random(f"{self.judge} {seed}")
-        self.script = FaultScript(self.judge, seed, self._random, replayed)
+        super().__init__(seed, replayed)
         self.shape = self.script.draw("shape", lambda _: self._choose_shape())
-        self._episodes = []
 
     def _choose_shape(self):
         return list(SHAPES)[self.seed % len(SHAPES)]
 
-    def run(self, folder):
-        run_cluster(folder, SHAPES[self.shape], self._play, seed=self.seed, boots=False)
-
-    def format_trace(self):
-        return "\n".join(self.cluster.trace).replace(str(self.cluster.tmp_path), "")
+    def _create_invariants(self):
+        return SimulatorInvariants(self.cluster)
 
     async def _play(self, cluster):
-        self.cluster = cluster
         # The severity says how many classes of fault join the operators' commands.
         self.severity = self.script.draw("severity", lambda _: self.seed % 4)
         self.faults = Faults(cluster, self.script)
-        cluster.invariants = SimulatorInvariants(cluster)
         for machine in cluster.machines:
             self.script.enter(self.script.add(set_up=machine.name))
             machine.clock.offset_s = self.script.uniform("clock_offset_s", 100, 100_000)
@@ -65,11 +48,12 @@ class Storm:
         await asyncio.sleep(2.5)
         await self._inject_faults()
         await RecoveryJudge(self).check()
-        self._check_journals()
+        reset = [] if self.severity else [machine.name for machine in cluster.machines if machine.resets]
+        return [f"reset: {name} was reset without a fault" for name in reset]
 
     async def _inject_faults(self):
         await (self._replay_faults() if self.script.replayed else self._draw_faults())
-        await self._await_episodes()
+        await self.cluster.operator.finish()
 
     async def _replay_faults(self):
         for line in self.script.list_remaining():
@@ -92,13 +76,6 @@ class Storm:
             self._begin(fault.__name__, machine.name)
             if self._random.random() < _CHORES_PER_FAULT:
                 self._begin("do_chore", self._random.choice(self.cluster.machines).name)
-
-    async def _await_episodes(self):
-        if not self._episodes:  # the script of a run that failed before its first fault
-            return
-        ended, running = await asyncio.wait(self._episodes, timeout=_COMMANDS_END_S)
-        await asyncio.gather(*ended)
-        assert not running, "liveness: a command does not end"
 
     async def _wait_for_occasion(self):
         """Return the machine of the next fault. Races are likeliest on one that has just written to its journal."""
@@ -123,7 +100,7 @@ class Storm:
         """Begin the fault with this name. Only the lasting faults take a duration."""
         duration = {"lasts_s": lasts_s} if lasts_s else {}
         number = self.script.add(at=round(self.cluster.scheduler.now, 2), fault=fault, node=node, **duration)
-        self._episodes.append(asyncio.ensure_future(self._inject(number, fault, self.cluster[node], lasts_s)))
+        self.cluster.operator.begin(self._inject(number, fault, self.cluster[node], lasts_s))
 
     async def _inject(self, number, fault, machine, lasts_s):
         self.script.enter(number)
@@ -143,9 +120,3 @@ class Storm:
 
     def find_outages(self):
         return find_stopped_groups(self.cluster)
-
-    def _check_journals(self):
-        for machine in self.cluster.machines:
-            tracebacks = [text for text in machine.service_log if "Traceback" in text]
-            assert not tracebacks, f"crash: {machine.name}: {tracebacks[0]}"
-            assert self.severity or not machine.resets, f"reset: {machine.name} was reset without a fault"

@@ -126,6 +126,23 @@ class SiteCluster(VirtualCluster):
         return ran.json()
 
 
+class ReplicaCluster(SiteCluster):
+    """It has monitord, and its replication service outlasts an absent coordinator."""
+
+    has_monitord = True
+
+    async def _serve(self, machine):
+        while True:
+            with suppress(AssertionError, OSError, ValueError, asyncio.TimeoutError):
+                await super()._serve(machine)
+            await asyncio.sleep(0.5)
+
+
+def create_cluster(folder, source, types=None):
+    """Return a cluster that models replication if its configuration needs that."""
+    return (ReplicaCluster if "zfs-replica" in source else VirtualCluster)(folder, source, types)
+
+
 def run_on_sites(tmp_path, scene, source=SOURCE):
     async def play(cluster):
         await cluster.until(lambda: cluster.owners() == ["n1"] * 2, 120)

@@ -12,13 +12,13 @@ from virtual.judge.statements import Statement
 
 pytestmark = pytest.mark.slow
 #: n1 runs web.
-THREE_NODES = 250
+THREE_NODES = "three nodes"
 AT = 1000.0
 
 
 @pytest.fixture(scope="module")
 def calm_run(tmp_path_factory):
-    sequence = JudgedSequence(THREE_NODES, lambda sequence: asyncio.sleep(0))
+    sequence = JudgedSequence(2, lambda sequence: asyncio.sleep(0), THREE_NODES)
     sequence.run(tmp_path_factory.mktemp("calm"))
     return sequence
 

@@ -14,12 +14,19 @@ from virtual.judge.applications import FAILS, NEVER_ANSWERS
 from virtual.judge.sequence import JudgedSequence
 
 pytestmark = pytest.mark.full
-#: This seed has two nodes and a witness. n1 runs web.
-TWO_NODES = 2
-#: n1 leads, and n3 runs db.
-THREE_NODES = 250
-#: There is also a quorum disk, and n4 runs db.
-FOUR_NODES = 766285079
+#: n1 runs web.
+TWO_NODES = "two nodes and a witness"
+#: n3 runs db.
+THREE_NODES = "three nodes"
+#: n4 runs db.
+FOUR_NODES = "four nodes and a disk"
+
+
+def judge(folder, scene, shape=TWO_NODES):
+    """Play a scene. The seed chooses only the latencies, and the speed of the machines."""
+    sequence = JudgedSequence(2, scene, shape)
+    sequence.run(folder)
+    return sequence
 
 
 @pytest.mark.parametrize("seed", [0, 13, 17])
@@ -44,7 +51,7 @@ def test_restart_of_a_detached_coordinator_leaves_no_unproven_time_since_the_boo
         timeline = await owner.ask(op="timeline", group="web")
         assert not timeline["outages"] and all(one["max_s"] < 20 for one in timeline["unproven"])
 
-    JudgedSequence(TWO_NODES, scene).run(tmp_path)
+    judge(tmp_path, scene)
 
 
 async def move(sequence):
@@ -191,7 +198,7 @@ async def cut_all_power(sequence):
     ],
 )
 def test_outputs_agree_with_the_client(tmp_path, script):
-    JudgedSequence(TWO_NODES, script).run(tmp_path)
+    judge(tmp_path, script)
 
 
 @pytest.mark.parametrize("line", ["resource restart web.app", "group move web"])
@@ -203,7 +210,7 @@ def test_stop_is_no_downtime_while_svcadm_fails(tmp_path, line):
         sequence.cluster["n1"].smf.failure_rate = 0.0
         assert (await command).status == 0
 
-    JudgedSequence(TWO_NODES, script).run(tmp_path)
+    judge(tmp_path, script)
 
 
 def test_judge_awaits_the_start_after_its_own_slow_command(tmp_path):
@@ -217,16 +224,17 @@ def test_judge_awaits_the_start_after_its_own_slow_command(tmp_path):
 
         sequence.faults.run_command = run_late
 
-    JudgedSequence(TWO_NODES, script).run(tmp_path)
+    judge(tmp_path, script)
 
 
 def test_follower_dates_a_loss_that_the_restarted_leader_has_forgotten(tmp_path):
     async def script(sequence):
+        assert sequence.cluster["n1"].run.node.leader == "n1"
         sequence.cluster["n3"].reset()
         await asyncio.sleep(1.5)
         sequence.cluster["n1"].kill()
 
-    JudgedSequence(THREE_NODES, script).run(tmp_path)
+    judge(tmp_path, script, THREE_NODES)
 
 
 def test_old_report_of_a_lost_owner_does_not_count_when_quorum_returns(tmp_path):
@@ -235,7 +243,7 @@ def test_old_report_of_a_lost_owner_does_not_count_when_quorum_returns(tmp_path)
             sequence.cluster[name].reboot_s = reboot_s
             sequence.cluster[name].reset()
 
-    JudgedSequence(THREE_NODES, script).run(tmp_path)
+    judge(tmp_path, script, THREE_NODES)
 
 
 def test_old_report_of_a_lost_owner_does_not_count_after_a_brief_loss_of_quorum(tmp_path):
@@ -244,7 +252,7 @@ def test_old_report_of_a_lost_owner_does_not_count_after_a_brief_loss_of_quorum(
             sequence.cluster[name].reboot_s = reboot_s
             sequence.cluster[name].reset()
 
-    JudgedSequence(FOUR_NODES, script).run(tmp_path)
+    judge(tmp_path, script, FOUR_NODES)
 
 
 def test_journal_stays_true_when_the_only_witness_returns(tmp_path):
@@ -254,12 +262,12 @@ def test_journal_stays_true_when_the_only_witness_returns(tmp_path):
             sequence.cluster[name].reboot_s = 4
             sequence.cluster[name].reset()
 
-    JudgedSequence(THREE_NODES, script).run(tmp_path)
+    judge(tmp_path, script, THREE_NODES)
 
 
 def expect_violation(folder, script, kind):
     with pytest.raises(AssertionError, match=f"(?m)^ *{kind}: "):
-        JudgedSequence(TWO_NODES, script).run(folder)
+        judge(folder, script)
 
 
 def test_client_notices_health_that_trusts_a_restart(tmp_path, monkeypatch):
@@ -321,7 +329,7 @@ def test_outage_that_no_check_has_seen_is_listed_as_unproven(tmp_path, monkeypat
         return accept_proof(meter, sample, records)
 
     (tmp_path / "sound").mkdir()
-    JudgedSequence(TWO_NODES, fail_only_without_monitord).run(tmp_path / "sound")
+    judge(tmp_path / "sound", fail_only_without_monitord)
     monkeypatch.setattr(metering, "_accept_proof", prove_without_a_record)
     expect_violation(tmp_path, fail_only_without_monitord, "unnoticed")
 
@@ -361,4 +369,4 @@ def test_owner_that_reboots_before_it_has_followed_an_order_is_sent(tmp_path, ve
         assert any("web" in mail.message.subject for mail in cluster.mailbox)
         await run_command(sequence, "group online web")
 
-    JudgedSequence(TWO_NODES, scene).run(tmp_path)
+    judge(tmp_path, scene)

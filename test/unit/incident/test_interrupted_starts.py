@@ -7,8 +7,8 @@ import pytest
 from virtual.judge.sequence import JudgedSequence
 
 pytestmark = pytest.mark.slow
-#: This seed has two nodes and a witness. n1 runs web.
-TWO_NODES = 2
+#: n1 runs web.
+TWO_NODES = "two nodes and a witness"
 
 
 @pytest.mark.parametrize(
@@ -33,4 +33,4 @@ def test_lower_bound_after_a_quick_reboot(tmp_path, start_s, killed_after_s, lea
         (outage,) = (await cluster["n2"].ask(op="timeline", group="web"))["outages"]
         assert outage["min_s"] > least_s
 
-    JudgedSequence(TWO_NODES, scene).run(tmp_path)
+    JudgedSequence(2, scene, TWO_NODES).run(tmp_path)

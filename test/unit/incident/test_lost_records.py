@@ -14,7 +14,6 @@ from unit.incident.test_checkpoint_cuts import find_differences
 from virtual.judge.applications import NEEDS
 from virtual.judge.downtime import GroupComparison
 from virtual.judge.outputs import read_outage
-from virtual.judge.sequence import JudgedSequence
 
 pytestmark = pytest.mark.slow
 ROUNDS = 500
@@ -52,9 +51,7 @@ def run(request, tmp_path_factory):
             await sequence.cluster.until(lambda: not sequence.client.current, 120)
             await asyncio.sleep(14)
 
-    sequence = JudgedSequence(scripts.TWO_NODES, script)
-    sequence.run(tmp_path_factory.mktemp("run"))
-    return sequence
+    return scripts.judge(tmp_path_factory.mktemp("run"), script)
 
 
 def read_records(run):

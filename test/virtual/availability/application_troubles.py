@@ -89,7 +89,7 @@ async def starts_fail_during_switchover(service, seconds, resource="app"):
     """The resource starts on no node when an operator moves its group."""
     for machine in service.machines:
         machine.resource(GROUP, resource).start_error = "injected"
-    asyncio.ensure_future(service.owner.sundog("group", "move", GROUP))
+    service.begin_move()
     await asyncio.sleep(seconds)
     for machine in service.machines:
         machine.resource(GROUP, resource).start_error = ""

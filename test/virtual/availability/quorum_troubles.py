@@ -12,8 +12,7 @@ async def _pause_device(service, seconds):
 
 async def device_pauses_as_standby_is_off(service, seconds):
     standby = service.standbys[0]
-    ran = await service.owner.sundog("node", "drain", standby.name, "--reason", "patching")
-    assert ran.status == 0, ran.err
+    await service.cluster.operator.require(service.owner, f"node drain {standby.name} --reason patching")
     standby.shut_down()
     await service.cluster.until(lambda: not standby.is_on, 60)
     await _pause_device(service, seconds)

@@ -5,9 +5,9 @@ from functools import partial
 
 from sundog.config.model import NEW_CLUSTER_TIMEOUT_S
 from sundog.monitord.health_state import BAD, ProbeResult
-from virtual.cluster import VirtualCluster, run_cluster
+from virtual.cluster import run_cluster
 from virtual.shapes import DISK, WITNESS, build_nodes
-from virtual.two_sites import SiteCluster
+from virtual.two_sites import create_cluster
 
 GROUP = "db"
 BOOT_S = 120.0
@@ -50,10 +50,6 @@ SHAPES["impatient"] = SHAPES["disk"].replace("resource: app}", "resource: app, r
 SHAPES["chain"] = SHAPES["disk"] + _CHAIN
 
 
-class _ReplicaCluster(SiteCluster):
-    has_monitord = True
-
-
 class Service:
     def __init__(self, cluster):
         self.cluster = cluster
@@ -81,6 +77,10 @@ class Service:
         """Switch hosts off as a fault, which does not count as a reset."""
         for machine in machines:
             type(machine).power_off(machine)
+
+    def begin_move(self):
+        operator = self.cluster.operator
+        operator.begin(operator.run(self.owner, f"group move {GROUP}"))
 
     def _record_reset(self, machine):
         if machine.is_on and (machine.is_running or not machine.is_shutting_down):
@@ -129,7 +129,6 @@ def run_service(tmp_path, shape, scene, timeout_s=NEW_CLUSTER_TIMEOUT_S):
         await service.settle()
         return await scene(service)
 
-    kind = _ReplicaCluster if shape == "replica" else VirtualCluster
     source = SHAPES[shape].replace(f"timeout: {NEW_CLUSTER_TIMEOUT_S:g}s", f"timeout: {timeout_s:g}s")
     source = source.replace("max_loss: 15.4s", f"max_loss: {1.3 * timeout_s + 2.4:g}s")
-    return run_cluster(tmp_path, source, play, within_s=86400.0, boots=False, kind=kind)
+    return run_cluster(tmp_path, source, play, within_s=86400.0, boots=False, kind=create_cluster)

@@ -51,8 +51,7 @@ async def peer_down(service):
 
 async def _move(service, node):
     if node != service.owner.name:
-        ran = await service.owner.sundog("group", "move", GROUP, "--node", node)
-        assert ran.status == 0, ran.err
+        await service.cluster.operator.require(service.owner, f"group move {GROUP} --node {node}")
 
 
 async def on_leader(service):
@@ -114,7 +113,7 @@ async def checks_and_starts_fail(service, seconds):
 
 async def slow_stop(service, seconds):
     service.owner.resource(GROUP, "app").stop_s = seconds
-    asyncio.ensure_future(service.owner.sundog("group", "move", GROUP))
+    service.begin_move()
     await asyncio.sleep(seconds)
     assert not service.find_server()
 

@@ -25,7 +25,7 @@ from virtual.comparison.scenario import (
 from virtual.devices import DevicePath
 from virtual.hardware import VirtualHardware
 from virtual.resources import ZoneWithoutFile
-from virtual.two_sites import SiteCluster
+from virtual.two_sites import ReplicaCluster
 
 ROUTER = "router"
 _PUBLIC_ADDRESS = "192.0.2.254"
@@ -36,10 +36,8 @@ _POLL_S = 0.25
 _LEAD_IN_S = 6.0
 
 
-class _ReplicaCluster(SiteCluster):
+class _CabledReplicaCluster(ReplicaCluster):
     """Its rounds need a cable, and tell `on_round` their source and standby."""
-
-    has_monitord = True
 
     def _fault(self, machine, node):
         addresses = self.config.nodes[node].addresses
@@ -65,7 +63,7 @@ class Room:
     def __init__(self, folder, scenario: Scenario):
         self.scenario = scenario
         has_replica = any(group.kind == REPLICATED for group in scenario.groups)
-        kind = _ReplicaCluster if has_replica else VirtualCluster
+        kind = _CabledReplicaCluster if has_replica else VirtualCluster
         self.cluster = kind(folder, build_source(scenario), {**resource.parameters(), "zone": ZoneWithoutFile})
         self.cluster.hardware = VirtualHardware(self.cluster)
         self.cabling = Cabling(self.cluster)
@@ -116,7 +114,7 @@ class Room:
         machines = self.cluster.machines
         if not all(machine.is_member and machine.run.node.ledger.format == formats.NEWEST for machine in machines):
             return False
-        if isinstance(self.cluster, _ReplicaCluster) and not self._is_replica_in_step():
+        if isinstance(self.cluster, _CabledReplicaCluster) and not self._is_replica_in_step():
             return False
         return all(client.find_server() == client.group.nodes[0] for client in self.observer.clients.values())
 

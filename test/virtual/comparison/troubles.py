@@ -165,9 +165,7 @@ async def _run_command(room, *words):
     if not machines:
         return False
     machine = min(machines, key=lambda machine: not room.reaches_clients(machine.name))
-    machine.note(f"$ sundog {' '.join(words)}")
-    ran = await machine.sundog(*words)
-    machine.note(f"sundog {' '.join(words)} exits with {ran.status}: {ran.err.strip()}")
+    ran = await room.cluster.operator.run(machine, " ".join(words))
     assert ran.status != _WRONG_USAGE, ran.err
     return ran.status == 0
 

@@ -2,9 +2,7 @@
 
 import asyncio
 from collections import defaultdict
-from contextlib import ExitStack
 from functools import partial
-from unittest.mock import patch
 
 from sundog import resource
 from sundog.core.recovery.retries import transitive_dependencies
@@ -139,9 +137,6 @@ def play(tmp_path, groups, scene, size=2, is_metered=False):
         await asyncio.sleep(70)
         await scene(estate)
 
-    with ExitStack() as patches:
-        for name, value in _SLOW_INTERVALS.items():
-            if not (is_metered and name.startswith("sundog.monitord.")):
-                patches.enter_context(patch(name, value))
-        types = {**resource.parameters(), "zone": ZoneWithoutFile}
-        run_cluster(tmp_path, source, begin, types=types, boots=False, within_s=86400.0)
+    patches = {name: value for name, value in _SLOW_INTERVALS.items() if not (is_metered and ".monitord." in name)}
+    types = {**resource.parameters(), "zone": ZoneWithoutFile}
+    run_cluster(tmp_path, source, begin, types=types, boots=False, within_s=86400.0, patches=patches)

@@ -1,18 +1,13 @@
 """One seeded hour in which one application has a lasting fault. Clients judge what that costs the healthy ones."""
 
 import asyncio
-import random
-from collections import Counter
-from contextlib import ExitStack
 from functools import partial
-from unittest.mock import patch
 
 from sundog.config.model import NEW_CLUSTER_TIMEOUT_S
 from sundog.errors import SundogError
 from sundog.monitord.health_state import BAD, GOOD, ProbeResult
 from virtual import threads
 from virtual.alerts import ALERTS
-from virtual.cluster import run_cluster
 from virtual.containment import downtime
 from virtual.containment.clients import Clients
 from virtual.containment.layout import (
@@ -23,7 +18,7 @@ from virtual.containment.layout import (
     list_needed,
     slow_down_checks,
 )
-from virtual.fault_script import FaultScript
+from virtual.seeded_run import SeededRun
 
 #: The faults of a start or a check.
 NO_START = "no start"
@@ -73,16 +68,14 @@ _SLOW_INTERVALS = {
 }
 
 
-class ContainmentSequence:
+class ContainmentSequence(SeededRun):
     """`given` has parameters of the script by name. The seed chooses the others."""
 
     judge = "containment"
     shapes = SHAPES
 
     def __init__(self, seed, replayed=(), **given):
-        self.seed = seed
-        self.script = FaultScript(self.judge, seed, random.Random(f"containment {seed}"), replayed or [given])
-        self.exemptions = Counter()
+        super().__init__(seed, replayed or [given])
         script = self.script
         self.shape = script.choice("shape", list(SHAPES))
         drawn = [Application(*one) for one in script.draw("applications", draw_applications)]
@@ -94,6 +87,8 @@ class ContainmentSequence:
         self._fault_s = script.draw("fault_s", lambda _: FAULT_S)
         self._is_slow = script.draw("is_slow", lambda _: True)
         self._timeout_s = _SLOW_TIMEOUT_S if self._is_slow else NEW_CLUSTER_TIMEOUT_S
+        self.patches = _SLOW_INTERVALS if self._is_slow else None
+        self.within_s += self._fault_s
         self._affected = {str(one) for one in drawn if one.group == faulty.group and _needs(drawn, one, faulty)}
         is_critical = script.choice("is_critical", [True, False])
         self.applications = [one._replace(is_critical=is_critical or str(one) not in self._affected) for one in drawn]
@@ -102,19 +97,11 @@ class ContainmentSequence:
         self.statuses = []  # the groups in each node's status, just before the repair
         script.replayed = list(replayed)
 
-    def run(self, folder):
+    def _build_source(self):
         source = build_source(self.shape, self.applications, self._timeout_s)
-        source = slow_down_checks(source, self.faulty) if self._is_slow else ALERTS + source
-        with ExitStack() as patches:
-            for name, value in _SLOW_INTERVALS.items() if self._is_slow else ():
-                patches.enter_context(patch(name, value))
-            run_cluster(folder, source, self._play, seed=self.seed, boots=False, within_s=self._fault_s + 3600)
-
-    def format_trace(self):
-        return "\n".join(self.cluster.trace).replace(str(self.cluster.tmp_path), "")
+        return slow_down_checks(source, self.faulty) if self._is_slow else ALERTS + source
 
     async def _play(self, cluster):
-        self.cluster = cluster
         self.clients = Clients(cluster, self.applications, self._is_defective)
         for machine in cluster.machines:
             self._prepare(machine)
@@ -134,8 +121,7 @@ class ContainmentSequence:
         if self.fault == KEPT_STOPPED:  # the time during which an application is stopped on request is not downtime
             interruptions = interruptions | {label: [] for label in self._affected}
         violations += await downtime.find_violations(running, interruptions, self._served_at)
-        violations += [f"crash: {text}" for one in cluster.machines for text in one.service_log if "Traceback" in text]
-        assert not violations, "\n  ".join([self._describe(), *violations])
+        return [self._describe(), *violations] if violations else []
 
     def _describe(self):
         kind = "critical" if self.faulty.is_critical else "not critical"
@@ -191,9 +177,9 @@ class ContainmentSequence:
             self._broken_on.add(machine.name)
             self._set_stop(machine, self.stop)
         if self.fault == RESTARTED:
-            await owner.sundog("resource", "restart", str(self.faulty))
+            await self.cluster.operator.run(owner, f"resource restart {self.faulty}")
         elif self.fault == KEPT_STOPPED:
-            assert (await owner.sundog("resource", "stop", str(self.faulty), "--yes")).status == 0
+            await self.cluster.operator.require(owner, f"resource stop {self.faulty} --yes")
             self.cluster.invariants.kept_off.update(tuple(label.split(".")) for label in self._affected)
         elif self.fault != NO_ANSWER:
             self._crash(owner)
@@ -209,14 +195,14 @@ class ContainmentSequence:
         self._broken_on.clear()
         if self.fault == KEPT_STOPPED:
             self.cluster.invariants.kept_off.clear()
-            await self._find_running().sundog("resource", "start", str(self.faulty))
+            await self._run(f"resource start {self.faulty}")
         for machine in self.cluster.machines:
             self._set_stop(machine, STOPS)
         limit_s = _RETURN_S + (_SLOW_FAILURE_S if self.fault == SLOW_FAILURE else 0)
         await asyncio.sleep(limit_s)
         if any(one.resets for one in self.cluster.machines) and not self.clients.is_served(self.faulty):
             self.exemptions["cleared after a reset"] += 1
-            await self._find_running().sundog("group", "clear", self.faulty.group)
+            await self._run(f"group clear {self.faulty.group}")
             await asyncio.sleep(limit_s)
         return [
             f"kept down: {one} does not serve {limit_s:g} s after the repair"
@@ -224,8 +210,8 @@ class ContainmentSequence:
             if not self.clients.is_served(one)
         ]
 
-    def _find_running(self):
-        return next(one for one in self.cluster.machines if one.is_running)
+    async def _run(self, line):
+        await self.cluster.operator.run(next(one for one in self.cluster.machines if one.is_running), line)
 
     # ---- the rules
 

@@ -1,7 +1,6 @@
 """A cluster whose applications can be given defects: causes that fail their next start, and that the checks find."""
 
 import asyncio
-from unittest.mock import patch
 
 from sundog.core.group.readiness import ERROR, WARNING, Finding
 from virtual import shapes
@@ -28,25 +27,30 @@ _GROUPS = """groups:
 """
 _ZONE = "      {name}: {{type: zone, zone: {name}, critical: false, needs: [data]}}\n"
 _SETTLE_S = 90
+#: The first also serves the command's own check of a file.
+PATCHES = {
+    "sundog.resource.zone.Params": ZoneWithoutFile,
+    "sundog.resource.zone.prepare_update": lambda host, params: False,
+}
 
 
-def play(folder, scene, shape="a pair", failback="manual", seed=None):
-    """Run `scene(estate)` once all applications serve on n1."""
+def build_source(shape, failback):
     size, quorum = SHAPES[shape]
     nodes = ", ".join(f"n{number + 1}" for number in range(size))
     zones = "".join(_ZONE.format(name=name) for name in ZONES)
     source = shapes.without_private_link(shapes.build_nodes(size, quorum))
-    source += _GROUPS.format(nodes=nodes, failback=failback, zones=zones)
+    return source + _GROUPS.format(nodes=nodes, failback=failback, zones=zones)
+
+
+def play(folder, scene, shape="a pair", failback="manual"):
+    """Run `scene(estate)` once all applications serve on n1."""
 
     async def begin(cluster):
         estate = Estate(cluster)
-        cluster.boot()
-        await estate.repair_all()
+        await estate.boot()
         await scene(estate)
 
-    # The first also serves the command's own check of a file.
-    with patch.multiple("sundog.resource.zone", Params=ZoneWithoutFile, prepare_update=lambda host, params: False):
-        run_cluster(folder, source, begin, seed=seed, boots=False)
+    run_cluster(folder, build_source(shape, failback), begin, boots=False, patches=PATCHES)
 
 
 class Estate:
@@ -56,6 +60,10 @@ class Estate:
         self.defects = set()  # each is a node or EVERYWHERE, a group and an application
         for machine in cluster.machines:
             self._teach_checks(machine)
+
+    async def boot(self):
+        self.cluster.boot()
+        await self.repair_all()
 
     # ---- defects
 
@@ -125,10 +133,7 @@ class Estate:
 
     async def run(self, line):
         machine = next(machine for machine in self.cluster.machines if machine.is_member)
-        machine.note(f"$ sundog {line}")
-        ran = await machine.sundog(*line.split())
-        machine.note(f"exit status {ran.status}: {ran.out}{ran.err}")
-        return ran
+        return await self.cluster.operator.run(machine, line)
 
     async def patch(self, options=""):
         """Offer an update, and wait for the end of the run. Return the result of the command that has begun it."""

@@ -7,14 +7,12 @@
 """
 
 import asyncio
-import random
-from collections import Counter
 from collections.abc import Collection, Sequence
-from pathlib import Path
 
+from virtual.cluster import VirtualCluster
 from virtual.defects import estate
 from virtual.defects.estate import APPLICATIONS, EVERYWHERE, REPAIR, ZONES
-from virtual.fault_script import FaultScript
+from virtual.seeded_run import SeededRun
 
 _WEIGHTS = {
     "move": 4,
@@ -36,39 +34,29 @@ _AFTERMATH_S = 6
 _FAILBACK_S = _CHECKED_S + 80
 
 
-class DefectSequence:
-    """`replayed` has the lines of a fault script. `outcomes` counts the situations that the run has reached."""
-
+class DefectSequence(SeededRun):
     judge = "defects"
     shapes = estate.SHAPES
+    patches = estate.PATCHES
 
     def __init__(self, seed: int, replayed: Sequence[dict] = ()) -> None:
-        self.seed = seed
-        self.exemptions: Counter = Counter()
-        self.outcomes: Counter = Counter()
-        self._random = random.Random(f"{self.judge} {seed}")
-        self.script = FaultScript(self.judge, seed, self._random, replayed)
+        super().__init__(seed, replayed)
         self.shape = self.script.choice("shape", list(self.shapes))
         if replayed:
             self._episodes = [line["fault"] for line in self.script.list_remaining()]
         else:
             self._episodes = self._random.choices(list(_WEIGHTS), list(_WEIGHTS.values()), k=_EPISODES_PER_RUN)
 
-    def run(self, folder: Path) -> None:
-        failback = "automatic" if "fail_back" in self._episodes else "manual"
-        estate.play(folder, self._play, self.shape, failback, self.seed)
+    def _build_source(self) -> str:
+        return estate.build_source(self.shape, "automatic" if "fail_back" in self._episodes else "manual")
 
-    def format_trace(self) -> str:
-        return "\n".join(self.cluster.trace).replace(str(self.cluster.tmp_path), "")
-
-    async def _play(self, played: estate.Estate) -> None:
-        self._estate = played
-        self.cluster = played.cluster
+    async def _play(self, cluster: VirtualCluster) -> None:
+        self._estate = estate.Estate(cluster)
+        await self._estate.boot()
         for name in self._episodes:
-            self.script.enter(self.script.add(at=round(self.cluster.scheduler.now, 2), fault=name))
-            self.cluster.note("judge", f"* {name}")
+            self._enter_episode(name)
             await getattr(self, f"_{name}")()
-            await played.repair_all()
+            await self._estate.repair_all()
 
     # ---- defects
 
@@ -172,8 +160,7 @@ class DefectSequence:
     async def _change(self) -> None:
         await self._prepare()
         source = self.cluster.machines[0].run.daemon.rollout.cluster.source
-        file = self.cluster.tmp_path / "changed.yaml"
-        file.write_text(source.replace("start: /opt/db ", "start: /opt/db 1"))
+        file = self.cluster.operator.write_config("changed", source.replace("start: /opt/db ", "start: /opt/db 1"))
         await self._judge(f"apply {file} --yes", self._is_harmless("db", [self._estate.find_owner("db")]))
 
     async def _patch(self) -> None:

@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from sundog.monitord.health_state import BAD, ProbeResult
 from virtual.effects.layout import DETECTABLE, RELEASABLE, TIMEOUT_S
-from virtual.effects.operator import Operator, wait_for
+from virtual.effects.operator import EffectOperator, wait_for
 from virtual.fault_script import FaultScript
 from virtual.machine import Machine
 from virtual.resources import EFFECTS, FAILS, HANGS, IS_SLOW, StepFault, VirtualResource
@@ -37,7 +37,7 @@ class Mishap(NamedTuple):
 class Episodes:
     """Stored scripts contain the names of the episodes and of their parameters."""
 
-    def __init__(self, operator: Operator, script: FaultScript, outcomes: Counter) -> None:
+    def __init__(self, operator: EffectOperator, script: FaultScript, outcomes: Counter) -> None:
         self._operator = operator
         self._cluster = operator.cluster
         self._script = script
@@ -53,7 +53,7 @@ class Episodes:
         fault = self._draw_step_fault("stop", [FAILS, FAILS, HANGS, HANGS, IS_SLOW])
         cause = self._script.choice("cause", _STOP_CAUSES)
         mishap = self._draw_mishap(_MISHAPS, 0.35)
-        if self._draw_chance("is_cleared", 0.85):
+        if self._script.chance("is_cleared", 0.85):
             await self._operator.clear_failures(group)
         hosts = self._operator.list_hosts(group)
         with _planting(self._operator.find_resource(hosts[0], group, name), fault):
@@ -66,9 +66,9 @@ class Episodes:
         group, name = self._draw_resource()
         fault = self._draw_step_fault("start", [FAILS, HANGS, IS_SLOW, IS_SLOW])
         stop_faults = (
-            [self._draw_step_fault("stop", [FAILS, HANGS])] if self._draw_chance("has_stop_fault", 0.25) else []
+            [self._draw_step_fault("stop", [FAILS, HANGS])] if self._script.chance("has_stop_fault", 0.25) else []
         )
-        is_local = self._draw_chance("is_local", 0.3)
+        is_local = self._script.chance("is_local", 0.3)
         delay_s = self._script.duration((1, 25))
         cause = self._script.choice("cause", _STOP_CAUSES)
         mishap = self._draw_mishap(_MISHAPS, 0.35)
@@ -78,7 +78,7 @@ class Episodes:
         earlier = len(resource.runs)
         with _planting(resource, fault):
             line = f"restart {resource.group}" if is_local else f"move {resource.group} --node {hosts[0].name}"
-            operator.commands.append(asyncio.ensure_future(operator.run(hosts[1], f"group {line}")))
+            operator.begin(operator.attempt(hosts[1], f"group {line}"))
             await wait_for(lambda: "start" in dict(resource.runs[earlier:]), 15, poll_s=0.05)
             with _planting(resource, *stop_faults):
                 async with self._suffering(mishap, hosts):
@@ -93,15 +93,15 @@ class Episodes:
         terminal = hosts[self._script.choice("terminal", (0, 1, mishap.host, mishap.host))]
         sequel = self._script.choice("sequel", ("rename", "rename", "remove", "add"))
         name = operator.name_of(RELEASABLE)
-        is_hasty = self._draw_chance("is_hasty", 0.5)
+        is_hasty = self._script.chance("is_hasty", 0.5)
 
         async def add_again() -> bool:
             if sequel == "remove":
-                await operator.run(terminal, f"group remove {name} --yes")
+                await operator.attempt(terminal, f"group remove {name} --yes")
             return await operator.configure(terminal, RELEASABLE, None if sequel == "rename" else name)
 
         async with self._suffering(mishap, hosts):
-            await operator.run(terminal, f"group remove {name} --keep-running --yes")
+            await operator.attempt(terminal, f"group remove {name} --keep-running --yes")
             self._outcomes["failed releases" if RELEASABLE in operator.read_groups() else "releases"] += 1
             if is_hasty and await wait_for(lambda: not operator.is_cluster_whole(), 2 * TIMEOUT_S):
                 self._outcomes["changes without a node"] += 1
@@ -113,7 +113,7 @@ class Episodes:
         """During a suspension, stop a group or its last resource, and start on a standby what Sundog can detect."""
         operator = self._operator
         group = self._script.choice("group", list(operator.resources))
-        names = operator.resources[group][-1 if self._draw_chance("is_partial", 0.3) else 0 :]
+        names = operator.resources[group][-1 if self._script.chance("is_partial", 0.3) else 0 :]
         scope = self._script.choice("scope", ("{}", "group {} {}"))
         pause_s = self._script.duration((1, 15))
         mishap = self._draw_mishap(["kill", "restart", "cut", "kill and cut"], 0.4)
@@ -122,7 +122,7 @@ class Episodes:
         name = operator.name_of(group)
         if not (operator.is_cluster_whole() and operator.is_online(group)):
             return
-        if not await operator.run(hosts[0], f"{scope.format('suspend', name)} --for 1h --reason test"):
+        if not await operator.attempt(hosts[0], f"{scope.format('suspend', name)} --for 1h --reason test"):
             return
         for resource in reversed(names):
             await asyncio.sleep(1)
@@ -134,10 +134,10 @@ class Episodes:
         self._outcomes["moves by hand"] += bool(copies)
         await asyncio.sleep(pause_s)
         async with self._suffering(mishap, hosts):
-            is_resumed = await operator.run(hosts[0], scope.format("resume", name))
+            is_resumed = await operator.attempt(hosts[0], scope.format("resume", name))
         if not is_resumed:
             await wait_for(operator.is_cluster_whole, 30)
-            await operator.run(hosts[0], scope.format("resume", name))
+            await operator.attempt(hosts[0], scope.format("resume", name))
         if not await wait_for(lambda: hosts[1].runs(name), 30):
             for copy in reversed(copies):
                 operator.stop_by_hand(copy)
@@ -146,8 +146,8 @@ class Episodes:
         """Stop one resource, perhaps in vain. The operator may then start it by hand, before its group has to stop."""
         operator = self._operator
         group, name = self._draw_resource()
-        faults = [self._draw_step_fault("stop", [FAILS, HANGS])] if self._draw_chance("has_stop_fault", 0.3) else []
-        is_started_by_hand = self._draw_chance("is_started_by_hand", 0.5) and name in DETECTABLE and not faults
+        faults = [self._draw_step_fault("stop", [FAILS, HANGS])] if self._script.chance("has_stop_fault", 0.3) else []
+        is_started_by_hand = self._script.chance("is_started_by_hand", 0.5) and name in DETECTABLE and not faults
         cause = self._script.choice("cause", _STOP_CAUSES)
         mishap = self._draw_mishap(_MISHAPS, 0.35)
         await operator.clear_failures(group)
@@ -155,7 +155,7 @@ class Episodes:
         resource = operator.find_resource(hosts[0], group, name)
         label = f"{resource.group}.{name}"
         with _planting(resource, *faults):
-            if await operator.run(hosts[1], f"resource stop {label} --yes"):
+            if await operator.attempt(hosts[1], f"resource stop {label} --yes"):
                 self._outcomes["stops on request"] += 1
                 self._cluster.invariants.kept_off.add((resource.group, name))
                 if is_started_by_hand and hosts[0].runs(resource.group):
@@ -164,7 +164,7 @@ class Episodes:
                 await self._cause_stop(cause, group, name, hosts)
         await self.settle()
         self._cluster.invariants.kept_off.clear()
-        await operator.run(hosts[1], f"resource start {label}")
+        await operator.attempt(hosts[1], f"resource start {label}")
 
     async def shut_down(self) -> None:
         """Shut down some or all hosts, one after the other or overlapping."""
@@ -174,7 +174,7 @@ class Episodes:
             self._cluster[name] for name in self._script.draw("nodes", lambda random: random.sample(names, count))
         ]
         gap_s = self._script.duration((2, 20, 20))
-        is_reboot = self._draw_chance("last_reboots", 0.5)
+        is_reboot = self._script.chance("last_reboots", 0.5)
         mishap = self._draw_mishap(_MISHAPS, 0.15)
         for machine in machines[:-1]:
             _begin_shutdown(machine, is_reboot=False)
@@ -206,9 +206,6 @@ class Episodes:
 
     # ---- parameters
 
-    def _draw_chance(self, name: str, probability: float) -> bool:
-        return self._script.draw(name, lambda random: random.random() < probability)
-
     def _draw_resource(self) -> tuple[str, str]:
         resources = self._operator.resources
         return self._script.choice("resource", [(group, name) for group in resources for name in resources[group]])
@@ -216,7 +213,7 @@ class Episodes:
     def _draw_step_fault(self, method: str, kinds: Sequence[str]) -> StepFault:
         kind = self._script.choice(method, kinds)
         steps_done = self._script.choice("steps_done", (1, *range(len(EFFECTS) + 1)))
-        return StepFault(method, steps_done, kind, method == "stop" and self._draw_chance("ends_with_kill", 0.4))
+        return StepFault(method, steps_done, kind, method == "stop" and self._script.chance("ends_with_kill", 0.4))
 
     def _draw_mishap(self, kinds: Sequence[str], probability: float, max_lines: int = 20) -> Mishap:
         script = self._script
@@ -237,7 +234,7 @@ class Episodes:
             return
         if cause in _COMMANDS:
             for line in _COMMANDS[cause]:
-                await operator.run(
+                await operator.attempt(
                     standby, line.format(group=name, resource=resource, owner=owner.name, standby=standby.name)
                 )
             return

@@ -7,6 +7,7 @@ from collections.abc import Callable
 from virtual.cluster import VirtualCluster
 from virtual.effects.layout import GroupLayout, format_groups
 from virtual.machine import Machine
+from virtual.operators import Operator
 from virtual.resources import VirtualResource
 
 #: After this time the operator goes on, and leaves a command running.
@@ -22,11 +23,10 @@ async def wait_for(claim: Callable[[], object], within_s: float, poll_s: float =
     return bool(claim())
 
 
-class Operator:
+class EffectOperator(Operator):
     def __init__(self, cluster: VirtualCluster, resources: dict[str, list[str]]) -> None:
-        self.cluster = cluster
+        super().__init__(cluster)
         self.resources = resources
-        self.commands: list[asyncio.Future] = []
         self._changes = itertools.count(1)
 
     # ---- what the operator sees
@@ -68,19 +68,13 @@ class Operator:
 
     # ---- what the operator does
 
-    async def run(self, machine: Machine, line: str) -> bool:
-        """Run a `sundog` command, and return whether it has succeeded."""
+    async def attempt(self, machine: Machine, line: str) -> bool:
+        """Run a `sundog` command, and return whether it has succeeded in time."""
 
         async def run_to_end() -> bool:
-            if not machine.is_on:
-                return False
-            machine.note(f"$ sundog {line}")
-            ran = await machine.sundog(*line.split())
-            machine.note(f"'{line}' exits with {ran.status} {ran.err.strip()[-300:] if ran.status else ''}")
-            return ran.status == 0
+            return machine.is_on and (await self.run(machine, line)).status == 0
 
-        command = asyncio.ensure_future(run_to_end())
-        self.commands.append(command)
+        command = self.begin(run_to_end())
         await asyncio.wait([command], timeout=_PATIENCE_S)
         return command.done() and command.result()
 
@@ -89,7 +83,7 @@ class Operator:
         owner = self.list_hosts(group)[0]
         entry = self.cluster.entry(owner.name, self.name_of(group))
         if entry.state == "online" and entry.failures:
-            await self.run(owner, f"group clear {self.name_of(group)}")
+            await self.attempt(owner, f"group clear {self.name_of(group)}")
 
     async def confirm_stops(self) -> int:
         """Undo by hand what each unproven resource has left, and confirm its stop. Return how many there were."""
@@ -104,7 +98,7 @@ class Operator:
         for resource in unproven:
             for _ in range(2):  # the first command may only pause the retries
                 resource.effects.clear()
-                if await self.run(machine, f"resource confirm-stop {resource.group}.{resource.name} --yes"):
+                if await self.attempt(machine, f"resource confirm-stop {resource.group}.{resource.name} --yes"):
                     break
         return len(unproven)
 
@@ -113,9 +107,9 @@ class Operator:
         number = next(self._changes)
         nodes = [host.name for host in reversed(self.list_hosts(group))]
         groups = {**self.read_groups(), group: GroupLayout(name or f"{group}-{number}", nodes, self.resources[group])}
-        path = self.cluster.tmp_path / f"change-{number}.yaml"
-        path.write_text(self.cluster.source.partition("groups:\n")[0] + format_groups(groups))
-        return await self.run(machine, f"apply {path} --yes")
+        source = self.cluster.source.partition("groups:\n")[0] + format_groups(groups)
+        path = self.write_config(f"change-{number}", source)
+        return await self.attempt(machine, f"apply {path} --yes")
 
     def stop_by_hand(self, resource: VirtualResource) -> None:
         machine = resource.machine

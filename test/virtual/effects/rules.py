@@ -10,19 +10,14 @@ SHUTDOWN_LIMIT_S = 2 * SHUTDOWN_S
 
 
 class EffectInvariants(Invariants):
+    checks_effects = True
+
     def check_resource_start(self, machine: Machine, unit: object, permit: object) -> None:
         """I1 is about groups, whose resources an operator here spreads over hosts. `check_effect` takes its place."""
 
-    def check_effect(self, resource: VirtualResource, effect: str) -> None:
-        """No effect of the resource may exist on another host, whatever the name of its group was there."""
-        for machine in self.cluster.machines:
-            for copy in machine.resources.values():
-                if machine is not resource.machine and copy.name == resource.name and copy.effects:
-                    self.fail(
-                        "two hosts",
-                        f"{resource.group}.{resource.name} gets its {effect} on {resource.machine.name}, "
-                        f"while {machine.name} has its {' and '.join(sorted(copy.effects))}",
-                    )
+    def _is_rival(self, copy: VirtualResource, resource: VirtualResource) -> bool:
+        """The group may have had another name on the other host."""
+        return copy.name == resource.name
 
     def watch_shutdown(self, machine: Machine) -> None:
         power_cuts = machine.power_cuts

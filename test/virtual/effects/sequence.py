@@ -1,21 +1,17 @@
 """One seeded run of the judge of effects: first failures, two episodes, and a move that meets any leftover."""
 
-import random
-from collections import Counter
 from collections.abc import Sequence
-from contextlib import ExitStack
 from pathlib import Path
-from unittest.mock import patch
 
 from sundog import resource
 from sundog.monitord.health_state import BAD, ProbeResult
-from virtual.cluster import VirtualCluster, run_cluster
+from virtual.cluster import VirtualCluster
 from virtual.effects import layout
 from virtual.effects.episodes import Episodes
-from virtual.effects.operator import Operator, wait_for
+from virtual.effects.operator import EffectOperator, wait_for
 from virtual.effects.rules import EffectInvariants
-from virtual.fault_script import FaultScript
 from virtual.resources import FAILS, StepFault, ZoneWithoutFile
+from virtual.seeded_run import SeededRun
 
 _EPISODES = ("disturb_stop", "disturb_start", "release", "move_by_hand", "shut_down", "stop_on_request")
 _WEIGHTS = (3, 3, 3, 1.5, 2, 3)
@@ -30,54 +26,39 @@ _SLOW_INTERVALS = {
 }
 
 
-class EffectSequence:
-    """`replayed` has the lines of a fault script. `outcomes` counts the situations that the run has reached."""
-
+class EffectSequence(SeededRun):
     judge = "effects"
     shapes = layout.SHAPES
+    patches = _SLOW_INTERVALS
 
     def __init__(self, seed: int, replayed: Sequence[dict] = ()) -> None:
-        self.seed = seed
-        self.exemptions: Counter = Counter()
-        self.outcomes: Counter = Counter()
-        self._random = random.Random(f"{self.judge} {seed}")
-        self.script = FaultScript(self.judge, seed, self._random, replayed)
+        super().__init__(seed, replayed)
         self.shape = self.script.choice("shape", list(self.shapes))
         self._resources = self.script.draw("resources", layout.draw_resources)
 
-    def run(self, folder: Path) -> None:
+    def _build_source(self) -> str:
         nodes = [f"n{number + 1}" for number in range(self.shapes[self.shape][0])]
         groups = {name: layout.GroupLayout(name, nodes, resources) for name, resources in self._resources.items()}
-        source = layout.format_nodes(self.shape) + layout.format_groups(groups)
-        types = {**resource.parameters(), "zone": ZoneWithoutFile}
-        with ExitStack() as patches:
-            for name, value in _SLOW_INTERVALS.items():
-                patches.enter_context(patch(name, value))
-            run_cluster(folder, source, self._play, types=types, seed=self.seed, boots=False)
+        return layout.format_nodes(self.shape) + layout.format_groups(groups)
 
-    def format_trace(self) -> str:
-        return "\n".join(self.cluster.trace).replace(str(self.cluster.tmp_path), "")
+    def _create_cluster(self, folder: Path, source: str, types: None) -> VirtualCluster:
+        return VirtualCluster(folder, source, {**resource.parameters(), "zone": ZoneWithoutFile})
+
+    def _create_invariants(self) -> EffectInvariants:
+        return EffectInvariants(self.cluster)
 
     async def _play(self, cluster: VirtualCluster) -> None:
-        self.cluster = cluster
-        cluster.invariants = EffectInvariants(cluster)
-        operator = Operator(cluster, self._resources)
+        operator = EffectOperator(cluster, self._resources)
+        cluster.operator = operator
         episodes = Episodes(operator, self.script, self.outcomes)
         await self._boot()
         await episodes.settle()
         for name in self._choose_episodes():
-            self.script.enter(self.script.add(at=round(cluster.scheduler.now, 2), fault=name))
-            cluster.note("judge", f"* {name}")
+            self._enter_episode(name)
             is_whole = all(map(operator.is_online, self._resources))
             self.outcomes["episodes with all groups online" if is_whole else "episodes with a group down"] += 1
             await getattr(episodes, name)()
             await episodes.settle()
-        for command in operator.commands:
-            if command.done():
-                command.result()
-        for machine in cluster.machines:
-            tracebacks = [text for text in machine.service_log if "Traceback" in text]
-            assert not tracebacks, f"crash: {machine.name}: {tracebacks[0]}"
 
     def _choose_episodes(self) -> list[str]:
         if self.script.replayed:

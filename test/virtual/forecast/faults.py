@@ -14,11 +14,6 @@ from virtual import chores, threads
 from virtual.forecast.shapes import SECRET
 
 
-async def run_command(machine, *words):
-    ran = await machine.sundog(*words)
-    assert ran.status == 0, f"{words}: {ran.out}{ran.err}"
-
-
 @asynccontextmanager
 async def missing_program(cluster, standby, group):
     failing = patch.object(standby.resource(group, "app"), "start_error", "no such program")
@@ -83,7 +78,7 @@ async def old_secret(cluster, standby, group):
     for value in ("old", "new"):
         given.write_text(value)
         given.chmod(0o600)
-        await run_command(standby, "secret", "set", SECRET, "--file", given)
+        await cluster.operator.require(standby, f"secret set {SECRET} --file {given}")
         values.append(file.read_text())
     file.write_text(values[0])
 
@@ -108,11 +103,10 @@ async def old_configuration(cluster, standby, group):
         if "/opt/web 1" in standby.smf.defined.source:
             raise SundogError("this version of the program is gone")
 
-    changed = cluster.tmp_path / "new.yaml"
-    changed.write_text(cluster.source.replace("/opt/web 1", "/opt/web 2"))
+    changed = cluster.operator.write_config("changed", cluster.source.replace("/opt/web 1", "/opt/web 2"))
     standby.resource("web", "app").during_start = refuse_old_command
     with patch.object(standby.run.daemon.rollout.bundles, "install", side_effect=SundogError("read-only file system")):
-        await cluster["n1"].sundog("apply", changed, "--yes")
+        await cluster.operator.run(cluster["n1"], f"apply {changed} --yes")
         yield
     await cluster.until(lambda: "/opt/web 2" in standby.smf.defined.source, 300)
 
@@ -132,16 +126,16 @@ async def lagging_replica(cluster, standby, group):
 
 @asynccontextmanager
 async def drained(cluster, standby, group):
-    await run_command(standby, "node", "drain", standby.name, "--reason", "patches")
+    await cluster.operator.require(standby, f"node drain {standby.name} --reason patches")
     yield
-    await run_command(cluster["n1"], "node", "resume", standby.name)
+    await cluster.operator.require(cluster["n1"], f"node resume {standby.name}")
 
 
 @asynccontextmanager
 async def suspended(cluster, standby, group):
-    await run_command(standby, "group", "suspend", group, "--reason", "backup", "--for", "1h")
+    await cluster.operator.require(standby, f"group suspend {group} --reason backup --for 1h")
     yield
-    await run_command(cluster["n1"], "group", "resume", group)
+    await cluster.operator.require(cluster["n1"], f"group resume {group}")
 
 
 @asynccontextmanager

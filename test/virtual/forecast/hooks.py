@@ -1,15 +1,11 @@
 """Lets the shipped runner of readiness checks examine a virtual machine. Only the types are models."""
 
-from contextlib import contextmanager
 from types import SimpleNamespace
-from unittest.mock import patch
 
-from sundog import resource
 from sundog._interfaces.resource_type import ResourceType
 from sundog.errors import SundogError
 from sundog.kinds import Problem
 from sundog.resource._callers import preflight
-from sundog.resource.parts._zone import unmanaged_zones
 
 _COMMAND_TIMEOUT_S = 1.0
 
@@ -38,12 +34,10 @@ def _check_resource(host, params, known):
     return []
 
 
-@contextmanager
-def replace_hooks():
-    model = ResourceType(SimpleNamespace(preflight=_check_resource, check_next_start=_check_resource))
-    with (
-        patch.object(preflight, "load_type", lambda type_name: model),
-        patch.object(resource.RESOURCES, "lacking", lambda type_name: ()),
-        patch.object(unmanaged_zones, "has_storage", return_value=False),  # a virtual host has no zoneadm
-    ):
-        yield
+_MODEL = ResourceType(SimpleNamespace(preflight=_check_resource, check_next_start=_check_resource))
+PATCHES = {
+    "sundog.resource._callers.preflight.load_type": lambda type_name: _MODEL,
+    "sundog.resource.RESOURCES.lacking": lambda type_name: (),
+    # A virtual host has no zoneadm.
+    "sundog.resource.parts._zone.unmanaged_zones.has_storage": lambda *arguments: False,
+}

@@ -1,17 +1,12 @@
 """One seeded sequence: plant latent faults, ask for forecasts, and compare them with a real failover or move."""
 
 import asyncio
-import random
-from collections import Counter
-from contextlib import ExitStack
-from unittest.mock import patch
 
 from sundog.core.ledger._node_readiness import DOUBT_PREFIX
-from virtual.cluster import run_cluster
-from virtual.fault_script import FaultScript
 from virtual.forecast import faults, hooks, outputs
 from virtual.forecast.outputs import GROUPS
-from virtual.forecast.shapes import SHAPES, create_cluster
+from virtual.forecast.shapes import SHAPES, add_secret_files
+from virtual.seeded_run import SeededRun
 
 _SHORTER_WAITS = {
     "sundog.daemon._readiness.standby_readiness.PREFLIGHT_INTERVAL_S": 5.0,
@@ -26,47 +21,37 @@ _FAILOVER_S = 45.0
 _DENIED_FAILOVER_S = 16.0
 
 
-class ForecastSequence:
+class ForecastSequence(SeededRun):
     """The seed chooses whatever is not given.
 
     `plan` lists (fault, standby, group). `late` is "fault", "repair" or "": what happens just before a move.
-    `replayed` has the lines of a fault script.
     """
 
     judge = "forecast"
     shapes = SHAPES
+    patches = hooks.PATCHES | _SHORTER_WAITS
 
     def __init__(self, seed, shape=None, plan=None, action=None, late=None, replayed=()):
-        self.seed = seed
-        self.script = FaultScript(self.judge, seed, random.Random(f"forecast {seed}"), replayed)
+        super().__init__(seed, replayed)
         self.shape = shape or self.script.draw("shape", lambda _: list(SHAPES)[seed % len(SHAPES)])
         special = {"sites": ["switch_site"] * 2, "failback": ["fail_back"] * 2}.get(self.shape, [])
         self.action = action or self.script.choice("action", ["cut_power"] * 3 + ["move", "move", "drain", *special])
         self.late = self.script.choice("late", ["", "", "fault", "repair"]) if late is None else late
-        self.exemptions = Counter()
-        self.outcomes = Counter()
         self._plan = plan
         self._planted = {}
         self._on_owner = {}  # these faults must change no forecast, so they are kept apart
 
-    def run(self, folder):
-        with hooks.replace_hooks(), ExitStack() as patches:
-            for name, value in _SHORTER_WAITS.items():
-                patches.enter_context(patch(name, value))
-            run_cluster(folder, SHAPES[self.shape], self._play, seed=self.seed, boots=False, kind=create_cluster)
-
-    def format_trace(self):
-        return "\n".join(self.cluster.trace).replace(str(self.cluster.tmp_path), "")
+    def _create_cluster(self, folder, source, types):
+        return super()._create_cluster(folder, add_secret_files(source, folder), types)
 
     async def _play(self, cluster):
-        self.cluster = cluster
         self._standbys = list(cluster.config.nodes)[1:]
         for machine in cluster.machines:
             hooks.use_runner(machine)
         cluster.boot()
         await asyncio.sleep(6)
         await self._await_start()
-        if self._draw_chance("changes_leader", 0.3):  # so that the owner is not always the leader
+        if self.script.chance("changes_leader", 0.3):  # so that the owner is not always the leader
             cluster["n1"].coordinator.stop()
             await asyncio.sleep(5)
             cluster["n1"].kill()
@@ -76,16 +61,11 @@ class ForecastSequence:
             await self._prepare_faults()
             await self._prepare_owner()
         await getattr(self, self.action)()
-        crashes = [text for one in cluster.machines for text in one.service_log if "Traceback" in text]
-        assert not crashes, f"crash: {crashes[0]}"
 
     async def _await_start(self):
         await self.cluster.until(lambda: all(self.cluster.is_online(group, "n1") for group in GROUPS), 120)
 
     # ---- faults
-
-    def _draw_chance(self, name, probability):
-        return self.script.draw(name, lambda random: random.random() < probability)
 
     def _draw_plan(self, random):
         possible = faults.list_faults(self.cluster.config, random)
@@ -104,7 +84,7 @@ class ForecastSequence:
         for step in plan:
             await self._plant(*step)
         await self._let_checks_run(self._planted)
-        if plan and self._plan is None and self._draw_chance("repairs_last", 0.25):
+        if plan and self._plan is None and self.script.chance("repairs_last", 0.25):
             await self._repair(plan[-1])
             await self._let_checks_run(plan[-1:])
 
@@ -123,7 +103,7 @@ class ForecastSequence:
             context = self._on_owner[name, group] = getattr(faults, name)(self.cluster, self.cluster["n1"], group)
             await context.__aenter__()
             await self._judge_risks()
-        if plan and self._draw_chance("repairs_owner", 0.3):
+        if plan and self.script.chance("repairs_owner", 0.3):
             await self._on_owner.pop(tuple(plan[-1])).__aexit__(None, None, None)
             await self._judge_risks()
         assert self._count_stops() == stops, "needless stop: for a finding of the owner"
@@ -247,10 +227,9 @@ class ForecastSequence:
         await self._compare_outputs()
         await self._make_late_change(node, group)
         # A dry run checks afresh, so the command must also be tried without one.
-        promised = None if self.late and self._draw_chance("skips_dry_run", 0.5) else await self._dry_run(words)
+        promised = None if self.late and self.script.chance("skips_dry_run", 0.5) else await self._dry_run(words)
         stops = self._count_stops()
-        ran = await self._any_node().sundog(*words, *options)
-        self.cluster.note("operator", f"{words}: {ran.out}{ran.err}")
+        await self.cluster.operator.run(self._any_node(), " ".join([*words, *options]))
         await asyncio.sleep(2)
         moved = self._find_moved()
         assert promised in (None, moved), f"broken promise: {promised} was forecast for {words}, and {moved} happened"
@@ -260,7 +239,7 @@ class ForecastSequence:
         return moved
 
     async def _dry_run(self, words):
-        ran = await self._any_node().sundog(*words, "--dry-run", "--json")
+        ran = await self.cluster.operator.run(self._any_node(), " ".join([*words, "--dry-run --json"]))
         self.cluster.note("operator", f"dry run: {ran.out}")
         if words[0] == "site":
             return {} if ran.status else {row["group"]: row["target"] for row in ran.json()["groups"]}

@@ -1,9 +1,7 @@
 """The clusters on which forecasts are judged. Groups web and db begin on n1, and each has a resource `app`."""
 
 from sundog.config.model import NEW_CLUSTER_TIMEOUT_S
-from virtual.cluster import VirtualCluster
 from virtual.shapes import DISK, WITNESS, build_nodes
-from virtual.two_sites import SiteCluster
 
 SECRET = "password"
 _REPLICA = "copy: {type: zfs-replica, dataset: local/db, max_loss: 30s}"
@@ -56,10 +54,6 @@ SHAPES = {
 }
 
 
-def create_cluster(folder, source, types):
-    # Each virtual machine has its own path for the same secret.
-    files = " ".join(str(folder / node / "etc" / SECRET) for node in ("n1", "n2", "n3"))
-    kind = SiteCluster if "zfs-replica" in source else VirtualCluster
-    cluster = kind(folder, source.replace("SECRET_FILES", files), types)
-    cluster.has_monitord = True
-    return cluster
+def add_secret_files(source, folder):
+    """Each virtual machine has its own path for the same secret."""
+    return source.replace("SECRET_FILES", " ".join(str(folder / node / "etc" / SECRET) for node in ("n1", "n2", "n3")))

@@ -7,6 +7,7 @@ from contextlib import suppress
 from virtual.faults import Faults
 from virtual.judge.applications import FAILS, NEEDS, NEVER_ANSWERS
 from virtual.judge.shapes import add_frequent_checks
+from virtual.operators import Command
 
 _COMMANDS = """
 group move {group} --node {node}
@@ -36,7 +37,7 @@ class ClientFaults(Faults):
     def __init__(self, cluster, script, client):
         super().__init__(cluster, script)
         self.client = client
-        self.commands = []  # for each that has ended: its words, its exit status, and when it began and ended
+        self.commands = cluster.operator.commands
         self.has_set_clock = False
         self.harmless = [*[self.command] * 3, self.take_offline, self.refuse_stop, self.apply, self.apply_defect]
         self.harmless.append(self.stop_resource)
@@ -91,12 +92,6 @@ class ClientFaults(Faults):
 
     # ---- operators
 
-    async def run_command(self, machine, line):
-        began_at = self.cluster.scheduler.now
-        ran = await super().run_command(machine, line)
-        self.commands.append((line.split(), ran.status, began_at, self.cluster.scheduler.now))
-        return ran
-
     async def command(self, machine, forms=_COMMANDS):
         await super().command(machine, forms)
 
@@ -114,9 +109,8 @@ class ClientFaults(Faults):
         """Add the resource if need be. Its stop must cause no downtime and no alarm."""
         source = machine.run.node.cluster.source
         if self.extra_resource not in source:
-            path = self.cluster.tmp_path / f"cache-{self.script.choice('number', range(1, 10**6))}.yaml"
-            path.write_text(source + self.extra_resource)
-            await self.run_command(machine, f"apply {path} --yes --json")
+            number = self.script.choice("number", range(1, 10**6))
+            await self._apply(machine, f"cache-{number}", source + self.extra_resource)
         if machine.is_on:
             await super().stop_resource(machine)
 
@@ -132,10 +126,9 @@ class ClientFaults(Faults):
         program = _PROGRAMS[group or self._choose_group()]
         number = self.script.choice("number", range(1, 10**6))
         self.client.defects[f"{program} {number}"] = defect or self.script.choice("defect", (FAILS, NEVER_ANSWERS))
-        path = self.cluster.tmp_path / f"defect-{number}.yaml"
-        path.write_text(re.sub(rf"{program} \d+", f"{program} {number}", machine.run.node.cluster.source))
+        source = re.sub(rf"{program} \d+", f"{program} {number}", machine.run.node.cluster.source)
         option = option or ("--rollback" if number % 4 else "--no-rollback")
-        await self.run_command(machine, f"apply {path} --yes --json {option}")
+        await self._apply(machine, f"defect-{number}", source, option)
         del self.client.defects[f"{program} {number}"]
 
     async def svcadm(self, machine):
@@ -150,7 +143,7 @@ class ClientFaults(Faults):
             application = self.client.applications[group][owner.name]
             with suppress(AssertionError):  # the order needs a leader, and is lost with its coordinator
                 await self.cluster.until(lambda: not application.is_started, 2 * self.client.timeout_s)
-            self.commands.append((["group", "offline", group], None, now, self.cluster.scheduler.now + 2))
+            self.commands.append(Command(["group", "offline", group], None, now, self.cluster.scheduler.now + 2))
             await pause
 
     async def switch_sites(self, machine):

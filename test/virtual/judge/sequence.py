@@ -5,7 +5,7 @@ import math
 
 from sundog.config.model import NEW_CLUSTER_TIMEOUT_S
 from virtual.cabling import Cabling
-from virtual.cluster import run_cluster
+from virtual.invariants import Invariants
 from virtual.judge.applications import NEEDS
 from virtual.judge.client import Client
 from virtual.judge.downtime import find_violations
@@ -15,7 +15,7 @@ from virtual.judge.mails import MailJudge
 from virtual.judge.outputs import read_outputs
 from virtual.judge.paths import SETTLED_WITHIN_S, PathJudge
 from virtual.judge.resets import ResetJudge
-from virtual.judge.shapes import CABLED_SHAPES, CHECK_INTERVAL_S, SHAPES, build_source, choose_shape, create_cluster
+from virtual.judge.shapes import CABLED_SHAPES, CHECK_INTERVAL_S, SHAPES, build_source, choose_shape
 from virtual.judge.site_faults import SiteFaults
 from virtual.judge.statements import StatementWatch
 from virtual.recovery import RecoveryJudge
@@ -33,6 +33,14 @@ _HELD_AFTER_S = 110.0
 _HELD_S = 50.0
 
 
+class _PingInvariants(Invariants):
+    """Ping targets store nothing, so the simulator's checks of stored votes do not apply."""
+
+    @property
+    def latest(self):
+        return max((one.run.node.ledger for one in self.cluster.machines), key=lambda ledger: ledger.version)
+
+
 class JudgedSequence(Storm):
     """`await script(sequence)` takes the place of the random faults, if it is given."""
 
@@ -45,18 +53,21 @@ class JudgedSequence(Storm):
         self.shape = shape
         super().__init__(seed, replayed)
         self._is_cabled = self.shape in CABLED_SHAPES
-        is_quick = script and not self._is_cabled
-        self._source = build_source(self.shape, _SCRIPT_TIMEOUT_S if is_quick else NEW_CLUSTER_TIMEOUT_S)
         self.other_faults = []  # the beginning and the end of each that is not a fault of the network
         self._judged_at = 0.0
 
     def _choose_shape(self):
-        return self.shape or (super()._choose_shape() if self._scene else choose_shape(self.seed))
+        assert self.shape or not self._scene, "a scene needs a shape"
+        return self.shape or choose_shape(self.seed)
 
-    def run(self, folder):
-        run_cluster(folder, self._source, self._play, seed=self.seed, boots=False, kind=create_cluster)
+    def _build_source(self):
+        is_quick = self._scene and not self._is_cabled
+        return build_source(self.shape, _SCRIPT_TIMEOUT_S if is_quick else NEW_CLUSTER_TIMEOUT_S)
 
-    def format_trace(self):
+    def _create_invariants(self):
+        return _PingInvariants(self.cluster) if self.cluster.config.arbiter else super()._create_invariants()
+
+    def _list_trace(self):
         """Return the trace, with each change of a node's statements."""
         lines = list(self.cluster.trace)
         said = {}
@@ -65,11 +76,9 @@ class JudgedSequence(Storm):
             if said.get((one.node, one.group)) != text:
                 lines.append(f"{one.at:11.6f} {one.node}: status: {text}")
             said[one.node, one.group] = text
-        lines.sort(key=lambda line: float(line.split()[0]))
-        return "\n".join(lines).replace(str(self.cluster.tmp_path), "")
+        return sorted(lines, key=lambda line: float(line.split()[0]))
 
     async def _play(self, cluster):
-        self.cluster = cluster
         self.client = Client(cluster, Cabling(cluster) if self._is_cabled else None)
         self.watch = StatementWatch(self.client)
         self.faults = (SiteFaults if self._is_cabled else ClientFaults)(cluster, self.script, self.client)
@@ -96,7 +105,7 @@ class JudgedSequence(Storm):
             await asyncio.sleep(1)
         outputs = await asyncio.gather(*map(read_outputs, cluster.machines))
         await asyncio.gather(*(one for one in watches if one.done()))
-        violations = [
+        return [
             *resets.find_violations(),
             *(paths.find_violations(self.watch.statements) if self._is_cabled else ()),
             *health.find_violations(self.watch.statements),
@@ -104,8 +113,6 @@ class JudgedSequence(Storm):
             *mails.find_violations(),
             *find_violations(self.client, self.faults, outputs, self.exemptions),
         ]
-        violations += [f"crash: {text}" for one in cluster.machines for text in one.service_log if "Traceback" in text]
-        assert not violations, "\n  ".join(violations)
 
     def _has_kept_failing(self, group):
         outages = [one for one in self.client.outages if one.group == group]
@@ -174,9 +181,6 @@ class JudgedSequence(Storm):
             fault = random.choice(random.choice(classes))
             self._begin(fault.__name__, node)
             await self._wait(random.uniform(0, random.choice((0, 5))))
-
-    async def _await_episodes(self):
-        await asyncio.gather(*self._episodes)
 
     def find_outages(self):
         """Describe the groups that are stopped, or that have left a request unanswered since the last call."""

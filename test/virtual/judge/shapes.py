@@ -1,15 +1,9 @@
 """The clusters on which the client judges. Frequent checks keep a sequence short, and the tolerances small."""
 
-import asyncio
 import re
-from contextlib import suppress
 
 from virtual import shapes
 from virtual.alerts import ALERTS
-from virtual.cluster import VirtualCluster
-from virtual.invariants import Invariants
-from virtual.simulator_invariants import SimulatorInvariants
-from virtual.two_sites import SiteCluster
 
 CHECK_INTERVAL_S = 2.0
 CHECK_TIMEOUT_S = 1.0
@@ -74,27 +68,3 @@ def build_source(shape, timeout_s):
     source = add_frequent_checks(SHAPES[shape]).replace("timeout: 4s", f"timeout: {timeout_s:g}s")
     source = source.replace("stop: /opt/db stop", "stop: /opt/db stop, probe: /opt/db ping")
     return ALERTS + source.replace("resource: app", f"resource: app, {_EVERY}, start_wait: {START_WAIT_S:g}s")
-
-
-class _ReplicaCluster(SiteCluster):
-    has_monitord = True
-
-    async def _serve(self, machine):
-        while True:
-            with suppress(AssertionError, OSError, ValueError, asyncio.TimeoutError):  # the coordinator is absent
-                await super()._serve(machine)
-            await asyncio.sleep(0.5)
-
-
-class _PingInvariants(Invariants):
-    """Checks only I1. Ping targets store nothing, so the simulator's checks of stored votes do not apply."""
-
-    @property
-    def latest(self):
-        return max((one.run.node.ledger for one in self.cluster.machines), key=lambda ledger: ledger.version)
-
-
-def create_cluster(folder, source, types):
-    cluster = (_ReplicaCluster if "zfs-replica" in source else VirtualCluster)(folder, source, types)
-    cluster.invariants = (_PingInvariants if cluster.config.arbiter else SimulatorInvariants)(cluster)
-    return cluster
