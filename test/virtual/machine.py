@@ -262,6 +262,11 @@ class Machine(Host):
                     return resource
         return None
 
+    def is_up(self, group, name):
+        """Return whether the resource has started here, and has neither stopped nor crashed since."""
+        resource = self.resources.get((group, name))
+        return resource is not None and resource.has_started and bool(resource.effects)
+
     def active_groups(self):
         """Return the groups of which any resource is active here, whatever the service manager shows."""
         return sorted({group for (group, _), one in self.resources.items() if one.is_active})

@@ -4,6 +4,7 @@ import asyncio
 from functools import partial
 
 from sundog.monitord.health_state import BAD, GOOD, ProbeResult
+from virtual.client import Client
 from virtual.cluster import run_cluster
 
 #: The ways in which an application is broken.
@@ -44,6 +45,7 @@ class Shop:
         self.hung = set()  # the nodes on which the application hangs until its next start
         self.warm_up_s = 0.0
         self._ready_at = 0.0
+        self._client = Client(cluster, {"web": ["web.app"]}, is_sound=self._is_sound)
         for machine in cluster.machines:
             machine.run_check = partial(self._run_check, machine)
             machine.resource("web", "app").during_start = partial(self._begin_start, machine)
@@ -58,22 +60,22 @@ class Shop:
 
     def _run_check(self, machine, order):
         if order.resource == "page":
-            is_good = self._answers(machine.name)
+            is_good = self._client.is_answering(machine, "web")
         else:
             is_good = self.runs(machine.name, order.resource, order.group)
         return ProbeResult(GOOD) if is_good else ProbeResult(BAD, "no answer")
 
     def runs(self, node, name, group="web"):
-        resource = self.cluster[node].resource(group, name)
-        return self.cluster[node].is_on and resource.is_active and resource.has_started
+        return self.cluster[node].is_up(group, name)
 
-    def _answers(self, node):
+    def _is_sound(self, machine, group):
         is_ready = self.cluster.scheduler.now >= self._ready_at
-        return is_ready and self.runs(node, "app") and node not in self.hung and self.faults.get(node) != NO_ANSWER
+        return is_ready and machine.name not in self.hung and self.faults.get(machine.name) != NO_ANSWER
 
     def server(self):
-        names = (one.name for one in self.cluster.machines)
-        return next((name for name in names if self._answers(name) and name not in self.faults), "")
+        """Return the node that answers and has no fault, or ""."""
+        node = self._client.find_server("web")
+        return "" if node in self.faults else node
 
     def kill(self, node, name="app", group="web"):
         self.cluster[node].smf.end_processes(group, name)

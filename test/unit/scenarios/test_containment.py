@@ -37,7 +37,7 @@ def play(tmp_path, trouble, stop=STOPS, is_critical=True, **given):
 
 
 def count_interruptions(run):
-    return {name: len(seen) for name, seen in run.clients.interruptions.items() if name != "shop.app1"}
+    return {name: len(seen) for name, seen in run.client.interruptions.items() if name != "shop.app1"}
 
 
 @pytest.mark.parametrize(

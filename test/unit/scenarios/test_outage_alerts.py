@@ -28,9 +28,7 @@ def run_with_alerts(tmp_path, shape, scene):
         false_oks = []
         service = Service(cluster)
         cluster.mailbox.append = receive
-        cluster.boot()
-        service.poll()
-        await service.settle()
+        await service.boot()
         assert not cluster.mailbox
         await scene(service, cluster.mailbox)
         assert not false_oks

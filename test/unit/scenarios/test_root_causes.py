@@ -188,9 +188,7 @@ def test_a_silent_remote_site_is_one_warning(tmp_path):
 def test_status_gives_a_diagnosis_once_and_only_while_it_holds(tmp_path):
     async def scene(cluster):
         service = Service(cluster)
-        cluster.boot()
-        service.poll()
-        await service.settle()
+        await service.boot()
         service.has_backend = False
         await cluster.until(lambda: cluster.entry("n1", "db").is_unhealthy, 600)
         await asyncio.sleep(2)

@@ -71,7 +71,7 @@ async def base_of_chain_fails(service, seconds):
     """Each application dies with the one below it, and cannot start without it."""
 
     def require(group):
-        if not any(one.is_active and one.has_started for one in _applications(service, group)):
+        if not any(machine.is_up(group, "app") for machine in service.machines):
             raise SundogError(f"{group} does not answer")
 
     for machine in service.machines:

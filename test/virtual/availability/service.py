@@ -5,6 +5,7 @@ from functools import partial
 
 from sundog.config.model import NEW_CLUSTER_TIMEOUT_S
 from sundog.monitord.health_state import BAD, ProbeResult
+from virtual.client import Client
 from virtual.cluster import run_cluster
 from virtual.shapes import DISK, WITNESS, build_nodes
 from virtual.two_sites import create_cluster
@@ -12,6 +13,7 @@ from virtual.two_sites import create_cluster
 GROUP = "db"
 BOOT_S = 120.0
 _POLL_S = 0.25
+_NEEDS = ("data", "ip", "app")
 _SETTLE_S = 40.0  # the monitor's `start_wait`, and one check
 _GROUPS = """
 groups:
@@ -57,8 +59,7 @@ class Service:
         self.has_backend = True  # without it, the application runs but does not answer
         self.has_public_network = True
         self.is_stuck = lambda machine: False  # the application runs on this machine, but does not answer
-        self.owner = None  # the machine that answered last
-        self.unanswered_at = 0.0
+        self.client = Client(cluster, {GROUP: [f"{GROUP}.{name}" for name in _NEEDS]}, _POLL_S, self._is_sound)
         self.resets = []  # the names of the hosts that Sundog has reset or fenced
         for machine in self.machines:
             machine.reboot_s = BOOT_S
@@ -68,6 +69,16 @@ class Service:
     @property
     def now(self):
         return self.cluster.scheduler.now
+
+    @property
+    def owner(self):
+        """The machine that answered last."""
+        return self.cluster[self.client.hosts[GROUP]]
+
+    @property
+    def unanswered_at(self):
+        """The time of the last request without an answer."""
+        return min(self.client.interruptions[GROUP][-1].ended_at - _POLL_S, self.now)
 
     @property
     def standbys(self):
@@ -92,26 +103,16 @@ class Service:
             return ProbeResult(BAD, "the backend does not answer")
         return run_check(order)
 
-    def find_server(self):
-        """Return the machine that answers a request now, or None."""
-        if not (self.has_backend and self.has_public_network):
-            return None
-        for machine in self.machines:
-            if self.is_stuck(machine):
-                continue
-            resources = [machine.resource(GROUP, name) for name in ("data", "ip", "app")]
-            if not machine.is_paused and all(one.is_active and one.has_started for one in resources):
-                return machine
-        return None
+    def _is_sound(self, machine, group):
+        return self.has_backend and self.has_public_network and not self.is_stuck(machine)
 
-    def poll(self):
-        """Send a request now, and from then on."""
-        server = self.find_server()
-        if server is None:
-            self.unanswered_at = self.now
-        else:
-            self.owner = server
-        self.cluster.scheduler.call_later(_POLL_S, self.poll)
+    def find_server(self):
+        return self.client.find_server(GROUP)
+
+    async def boot(self):
+        self.cluster.boot()
+        self.client.poll()
+        await self.settle()
 
     async def settle(self):
         await self.cluster.until(self.find_server, 60)
@@ -124,9 +125,7 @@ def run_service(tmp_path, shape, scene, timeout_s=NEW_CLUSTER_TIMEOUT_S):
 
     async def play(cluster):
         service = Service(cluster)
-        cluster.boot()
-        service.poll()
-        await service.settle()
+        await service.boot()
         return await scene(service)
 
     source = SHAPES[shape].replace(f"timeout: {NEW_CLUSTER_TIMEOUT_S:g}s", f"timeout: {timeout_s:g}s")

@@ -70,7 +70,7 @@ class Room:
         self.observer = Observer(self)
         self.power_cuts = Counter()  # by node: the troubles that keep it off
         if has_replica:
-            self.cluster.on_round = self.observer.clients["db"].copy_writes
+            self.cluster.on_round = self.observer.writes["db"].copy
         for machine in self.cluster.machines:
             machine.reboot_s = BOOT_S
             for group in scenario.groups:
@@ -116,7 +116,7 @@ class Room:
             return False
         if isinstance(self.cluster, _CabledReplicaCluster) and not self._is_replica_in_step():
             return False
-        return all(client.find_server() == client.group.nodes[0] for client in self.observer.clients.values())
+        return all(self.observer.find_server(group.name) == group.nodes[0] for group in self.scenario.groups)
 
     def _is_replica_in_step(self):
         record = self.cluster.entry("n1", "db").replica
@@ -125,4 +125,4 @@ class Room:
     def is_at_rest(self):
         """Return whether every group serves, and every host that is on is a member."""
         are_members = all(machine.is_member for machine in self.cluster.machines if machine.is_on)
-        return are_members and all(client.find_server() for client in self.observer.clients.values())
+        return are_members and self.observer.is_all_served()

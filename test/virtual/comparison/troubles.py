@@ -151,7 +151,7 @@ async def break_application(room, trouble):
     await asyncio.sleep(trouble.lasts_s)
     for application in applications:
         application.start_error = ""
-    while not room.observer.clients[trouble.group].find_server():
+    while not room.observer.find_server(trouble.group):
         await _run_command(room, "group", "clear", trouble.group)
         await asyncio.sleep(_CLEAR_INTERVAL_S)
 
@@ -189,9 +189,8 @@ async def drain_node(room, trouble):
 
 
 async def take_offline(room, trouble):
-    client = room.observer.clients[trouble.group]
-    client.is_expecting_service = False
-    room.cluster.scheduler.call_later(trouble.lasts_s, lambda: setattr(client, "is_expecting_service", True))
+    room.observer.unwanted.add(trouble.group)
+    room.cluster.scheduler.call_later(trouble.lasts_s, lambda: room.observer.unwanted.discard(trouble.group))
     await _run_and_undo(room, trouble, ("group", "offline", trouble.group), ("group", "online", trouble.group))
 
 

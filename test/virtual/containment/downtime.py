@@ -6,7 +6,7 @@ from sundog.incident._application_records import name_subject
 from sundog.incident.history_files import read_history
 from sundog.incident.outage_record import find_outages
 from sundog.incident.timestamps import parse_timestamp
-from virtual.containment.clients import POLL_S
+from virtual.containment.estate import POLL_S
 from virtual.scheduler import EPOCH
 
 #: The client's polling, and one command of the service manager.
@@ -49,7 +49,7 @@ def _judge(outages, seen, now, resolution_s):
     """The client's downtime lies within the bounds. An exact figure is wrong by at most a check at each end."""
     if outages and not seen:
         return "invented"
-    client_s = sum((item.ended_at or now) - item.began_at for item in seen)
+    client_s = sum(item.measure_s(now) for item in seen)
     precision_s = len(seen) * _PRECISION_S
     # A check cannot see that an application answered between two of its failures.
     gaps_s = (late.began_at - early.ended_at for early, late in zip(seen, seen[1:]))

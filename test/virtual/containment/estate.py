@@ -1,7 +1,6 @@
 """A cluster in which a test gives any resources lasting faults, and reads what that costs each resource's clients."""
 
 import asyncio
-from collections import defaultdict
 from functools import partial
 
 from sundog import resource
@@ -9,15 +8,22 @@ from sundog.core.recovery.retries import transitive_dependencies
 from sundog.errors import SundogError
 from sundog.monitord.health_state import BAD, GOOD, ProbeResult
 from virtual import threads
+from virtual.client import Client
 from virtual.cluster import run_cluster
-from virtual.containment.clients import POLL_S, Interruption
-from virtual.containment.sequence import CRASHES, NO_ANSWER, NO_START
 from virtual.resources import ZoneWithoutFile
 from virtual.shapes import DISK, build_nodes
 
+#: The faults of a start or a check.
+NO_START = "no start"
+SLOW_FAILURE = "no start, after a long wait"
+CRASHES = "crashes after each start"
+NO_ANSWER = "no answer"
 HANGS = "its start hangs until its timeout, or a kill"
 FLAPS = "no answer from two minutes after each start"
 START_TIMEOUT_S = 300.0
+SLOW_FAILURE_S = 200.0
+#: Every start takes longer than this, so no interruption can fall between two requests.
+POLL_S = 0.45
 _WORKS_S = 120.0
 #: Routine work that no test here is about, and that takes most of the processor time.
 _SLOW_INTERVALS = {
@@ -30,22 +36,18 @@ _SLOW_INTERVALS = {
 
 
 class Estate:
-    """A resource is named GROUP.NAME."""
+    """`needs` has each resource that a client uses, and what it needs, itself included. All are named GROUP.NAME."""
 
-    def __init__(self, cluster):
+    def __init__(self, cluster, needs):
         self.cluster = cluster
-        self.interruptions = defaultdict(list)
+        self.client = Client(cluster, needs, POLL_S, self._is_sound)
+        self.interruptions = self.client.interruptions
+        self._needs = needs
         self._faults = {}  # by node and resource
         self._started_at = {}
-        self._needed = {
-            f"{group.name}.{one.name}": [f"{group.name}.{name}" for name in transitive_dependencies(group, one)]
-            for group in cluster.config.groups.values()
-            for one in group.resources
-        }
         for machine in cluster.machines:
             machine.reboot_s = 120.0
-            machine.run_check = partial(self._run_check, machine)
-            for name in self._needed:
+            for name in needs:
                 self.find(machine, name).start_s = 0.5
                 self.find(machine, name).during_start = partial(self._begin_start, machine, name)
 
@@ -65,41 +67,28 @@ class Estate:
 
     def server(self, name):
         """Return the node on which the resource answers, or ""."""
-        names = [name, *self._needed[name]]
-        able = (one for one in self.cluster.machines if all(self._answers(one, each) for each in names))
-        return next((one.name for one in able), "")
+        return self.client.find_server(name)
 
     def all_serve(self):
-        return all(map(self.server, self._needed))
+        return self.client.is_all_served()
 
     def longest_outage_s(self, name):
-        now = self.cluster.scheduler.now
-        return max(((one.ended_at or now) - one.began_at for one in self.interruptions[name]), default=0.0)
+        return max((one.measure_s(self.cluster.scheduler.now) for one in self.interruptions[name]), default=0.0)
 
-    def poll(self):
-        now = self.cluster.scheduler.now
-        for name in self._needed:
-            seen = self.interruptions[name]
-            is_interrupted = bool(seen) and seen[-1].ended_at is None
-            if is_interrupted and self.server(name):
-                seen[-1].ended_at = now
-            elif not is_interrupted and not self.server(name):
-                seen.append(Interruption(now))
-        self.cluster.scheduler.call_later(POLL_S, self.poll)
-
-    def _runs(self, machine, name):
-        return self.find(machine, name).is_active and self.find(machine, name).has_started
-
-    def _answers(self, machine, name):
-        fault = self._faults.get((machine.name, name))
-        if not self._runs(machine, name) or fault in (NO_ANSWER, CRASHES):
-            return False
-        return fault != FLAPS or self.cluster.scheduler.now < self._started_at[name] + _WORKS_S
-
-    def _run_check(self, machine, order):
+    def run_check(self, machine, order):
+        """Check one resource, whatever the state of those that it needs."""
         name = f"{order.group}.{order.resource.removesuffix('-page')}"
-        is_good = self._answers(machine, name) if name in self._needed else True
+        is_good = name not in self._needs or machine.is_up(*name.split(".")) and not self._is_silent(machine, name)
         return ProbeResult(GOOD) if is_good else ProbeResult(BAD, "no answer")
+
+    def _is_sound(self, machine, name):
+        return not (self._faults and any(self._is_silent(machine, needed) for needed in self._needs[name]))
+
+    def _is_silent(self, machine, name):
+        fault = self._faults.get((machine.name, name))
+        if fault == FLAPS:
+            return self.cluster.scheduler.now >= self._started_at[name] + _WORKS_S
+        return fault in (NO_ANSWER, CRASHES)
 
     def _begin_start(self, machine, name):
         self._started_at[name] = self.cluster.scheduler.now
@@ -109,8 +98,8 @@ class Estate:
         elif fault == HANGS:
             self.find(machine, name).wait_for_kill(START_TIMEOUT_S)
             raise SundogError("the start timed out")
-        elif fault == NO_START:
-            threads.sleep(0.2)
+        elif fault in (NO_START, SLOW_FAILURE):
+            threads.sleep(SLOW_FAILURE_S if fault == SLOW_FAILURE else 0.2)
             raise SundogError("no licence")
 
     def _crash(self, machine, name):
@@ -130,10 +119,19 @@ def play(tmp_path, groups, scene, size=2, is_metered=False):
         source = build_nodes(size, "" if size % 2 else DISK, timeout_s=20) + groups.replace("NODES", nodes)
 
     async def begin(cluster):
-        estate = Estate(cluster)
+        needs = {
+            f"{group.name}.{one.name}": [
+                f"{group.name}.{name}" for name in (one.name, *transitive_dependencies(group, one))
+            ]
+            for group in cluster.config.groups.values()
+            for one in group.resources
+        }
+        estate = Estate(cluster, needs)
+        for machine in cluster.machines:
+            machine.run_check = partial(estate.run_check, machine)
         cluster.boot()
         await cluster.until(estate.all_serve, 120)
-        estate.poll()
+        estate.client.poll()
         await asyncio.sleep(70)
         await scene(estate)
 

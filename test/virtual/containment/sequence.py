@@ -1,15 +1,14 @@
 """One seeded hour in which one application has a lasting fault. Clients judge what that costs the healthy ones."""
 
 import asyncio
+import math
 from functools import partial
 
 from sundog.config.model import NEW_CLUSTER_TIMEOUT_S
-from sundog.errors import SundogError
 from sundog.monitord.health_state import BAD, GOOD, ProbeResult
-from virtual import threads
 from virtual.alerts import ALERTS
 from virtual.containment import downtime
-from virtual.containment.clients import Clients
+from virtual.containment.estate import CRASHES, NO_ANSWER, NO_START, SLOW_FAILURE, SLOW_FAILURE_S, Estate
 from virtual.containment.layout import (
     SHAPES,
     Application,
@@ -20,11 +19,6 @@ from virtual.containment.layout import (
 )
 from virtual.seeded_run import SeededRun
 
-#: The faults of a start or a check.
-NO_START = "no start"
-SLOW_FAILURE = "no start, after a long wait"
-CRASHES = "crashes after each start"
-NO_ANSWER = "no answer"
 #: The application works, and an operator restarts it. This shows a fault of the stop alone.
 RESTARTED = "restarted by an operator"
 #: The application works, and an operator keeps it stopped.
@@ -35,8 +29,6 @@ COMMAND_FAILS = "the stop command fails"
 UNSTOPPABLE = "cannot be stopped"
 
 FAULT_S = 3600.0
-_BOOT_S = 120.0
-_SLOW_FAILURE_S = 200.0
 #: The longest interruption of a healthy application, and the longest wait for the repaired one.
 _RETURN_S = 60.0
 #: An hour at the shipped pace takes over a minute of processor time, nearly all of it for routine work. A slow run
@@ -93,7 +85,6 @@ class ContainmentSequence(SeededRun):
         is_critical = script.choice("is_critical", [True, False])
         self.applications = [one._replace(is_critical=is_critical or str(one) not in self._affected) for one in drawn]
         self.faulty = self.applications[drawn.index(faulty)]
-        self._broken_on = set()
         self.statuses = []  # the groups in each node's status, just before the repair
         script.replayed = list(replayed)
 
@@ -102,14 +93,19 @@ class ContainmentSequence(SeededRun):
         return slow_down_checks(source, self.faulty) if self._is_slow else ALERTS + source
 
     async def _play(self, cluster):
-        self.clients = Clients(cluster, self.applications, self._is_defective)
+        needs = {
+            str(one): [f"{one.group}.{name}" for name in sorted(list_needed(self.applications, one))]
+            for one in self.applications
+        }
+        self._estate = Estate(cluster, needs)
+        self.client = self._estate.client
         for machine in cluster.machines:
-            self._prepare(machine)
+            machine.run_check = partial(self._run_check, machine, machine.run_check)
         cluster.boot()
-        while not all(map(self.clients.is_served, self.applications)):
+        while not self.client.is_all_served():
             await asyncio.sleep(1)
         self._served_at = cluster.scheduler.now
-        self.clients.poll()
+        self.client.poll()
         await asyncio.sleep(self.script.uniform("healthy_s", 5, 90))
         await self._begin_fault()
         await asyncio.sleep(self._fault_s)
@@ -117,7 +113,7 @@ class ContainmentSequence(SeededRun):
         violations += await self._end_fault()
         violations += self._judge_interruptions()
         running = [machine for machine in cluster.machines if machine.is_running]
-        interruptions = self.clients.interruptions
+        interruptions = self.client.interruptions
         if self.fault == KEPT_STOPPED:  # the time during which an application is stopped on request is not downtime
             interruptions = interruptions | {label: [] for label in self._affected}
         violations += await downtime.find_violations(running, interruptions, self._served_at)
@@ -131,83 +127,57 @@ class ContainmentSequence(SeededRun):
 
     # ---- the applications
 
-    def _prepare(self, machine):
-        machine.reboot_s = _BOOT_S
-        machine.run_check = partial(self._run_check, machine, machine.run_check)
-        for application in self.applications:
-            machine.resource(application.group, application.name).start_s = 0.5
-        self._find_faulty(machine).during_start = partial(self._begin_start, machine)
-
-    def _find_faulty(self, machine):
-        return machine.resource(self.faulty.group, self.faulty.name)
-
-    def _is_defective(self, machine, application):
-        return (
-            application is self.faulty
-            and self.fault not in (RESTARTED, KEPT_STOPPED)
-            and machine.name in self._broken_on
-        )
-
     def _run_check(self, machine, run_check, order):
         name = order.resource.removesuffix("-page")
         application = next((one for one in self.applications if (one.group, one.name) == (order.group, name)), None)
         if application is None or (application.has_monitor and not order.spec.is_monitor):
             return run_check(order)
-        return ProbeResult(GOOD) if self.clients.is_answering(machine, application) else ProbeResult(BAD, "no answer")
+        is_good = self.client.is_answering(machine, str(application))
+        return ProbeResult(GOOD) if is_good else ProbeResult(BAD, "no answer")
 
-    def _begin_start(self, machine):
-        if machine.name not in self._broken_on:
-            return
-        if self.fault == CRASHES:
-            self.cluster.scheduler.call_later(2, partial(self._crash, machine))
-        elif self.fault in (NO_START, SLOW_FAILURE):
-            threads.sleep(_SLOW_FAILURE_S if self.fault == SLOW_FAILURE else 0.2)
-            raise SundogError("no licence")
-
-    def _crash(self, machine):
-        if machine.is_on and machine.name in self._broken_on:
-            machine.smf.end_processes(self.faulty.group, self.faulty.name)
+    def _is_served(self, application):
+        return bool(self.client.find_server(str(application)))
 
     # ---- the fault
 
     async def _begin_fault(self):
         owner = self.cluster[self.cluster.owner(self.faulty.group)]
         owner.note(f"FAULT {self._describe()}")
-        for machine in self.cluster.machines if self.is_everywhere else [owner]:
-            self._broken_on.add(machine.name)
+        broken = self.cluster.machines if self.is_everywhere else [owner]
+        for machine in broken:
             self._set_stop(machine, self.stop)
         if self.fault == RESTARTED:
             await self.cluster.operator.run(owner, f"resource restart {self.faulty}")
         elif self.fault == KEPT_STOPPED:
             await self.cluster.operator.require(owner, f"resource stop {self.faulty} --yes")
             self.cluster.invariants.kept_off.update(tuple(label.split(".")) for label in self._affected)
-        elif self.fault != NO_ANSWER:
-            self._crash(owner)
+        else:
+            self._estate.break_resource(str(self.faulty), self.fault, *(machine.name for machine in broken))
 
     def _set_stop(self, machine, stop):
-        resource = self._find_faulty(machine)
+        resource = self._estate.find(machine, str(self.faulty))
         resource.stop_error = "" if stop == STOPS else "the stop command exited with 1"
         resource.survives_kill = stop == UNSTOPPABLE
 
     async def _end_fault(self):
         """Repair the application, and return a violation unless it then serves again."""
         self.cluster.note("client", "the fault ends")
-        self._broken_on.clear()
+        self._estate.repair(str(self.faulty))
         if self.fault == KEPT_STOPPED:
             self.cluster.invariants.kept_off.clear()
             await self._run(f"resource start {self.faulty}")
         for machine in self.cluster.machines:
             self._set_stop(machine, STOPS)
-        limit_s = _RETURN_S + (_SLOW_FAILURE_S if self.fault == SLOW_FAILURE else 0)
+        limit_s = _RETURN_S + (SLOW_FAILURE_S if self.fault == SLOW_FAILURE else 0)
         await asyncio.sleep(limit_s)
-        if any(one.resets for one in self.cluster.machines) and not self.clients.is_served(self.faulty):
+        if any(one.resets for one in self.cluster.machines) and not self._is_served(self.faulty):
             self.exemptions["cleared after a reset"] += 1
             await self._run(f"group clear {self.faulty.group}")
             await asyncio.sleep(limit_s)
         return [
             f"kept down: {one} does not serve {limit_s:g} s after the repair"
             for one in self.applications
-            if not self.clients.is_served(one)
+            if not self._is_served(one)
         ]
 
     async def _run(self, line):
@@ -231,14 +201,15 @@ class ContainmentSequence(SeededRun):
                 own = groups[application.group].get("applications", {}).get(application.name, {"state": state})
                 if (own["state"] == "serving") != (state == "serving") and self._is_steady(application):
                     violations.append(f"status: {machine.name} says that {application} is {state} and {own['state']}")
-                if (state == "serving") != self.clients.is_served(application) and self._is_steady(application):
+                if (state == "serving") != self._is_served(application) and self._is_steady(application):
                     violations.append(f"status: {machine.name} says that {application} is {state}")
         return violations
 
     def _is_steady(self, application):
         """Return whether the client's result has stood for long enough that every node must know it."""
-        seen = self.clients.interruptions[str(application)]
-        changed_at = (seen[-1].ended_at or seen[-1].began_at) if seen else 0.0
+        seen = self.client.interruptions[str(application)]
+        changes = (at for one in seen for at in (one.began_at, one.ended_at) if at < math.inf)
+        changed_at = max(changes, default=0.0)
         return self.cluster.scheduler.now > changed_at + _RETURN_S
 
     def _judge_interruptions(self):
@@ -246,14 +217,14 @@ class ContainmentSequence(SeededRun):
         limit_s = _RETURN_S + (self._timeout_s if any(one.resets for one in self.cluster.machines) else 0)
         violations = []
         for application in self.applications:
-            seen = self.clients.interruptions[str(application)]
+            seen = self.client.interruptions[str(application)]
             if str(application) in self._affected:
                 continue
             is_bystander = application.group != self.faulty.group and self.stop != UNSTOPPABLE
             if len(seen) > (0 if can_be_contained or is_bystander else 1):
                 violations.append(f"interrupted: {application}, {len(seen)} times: {', '.join(map(str, seen[:4]))}")
-            elif seen and (seen[0].ended_at is None or seen[0].ended_at > seen[0].began_at + limit_s):
-                violations.append(f"too long: {application} is down {seen[0]}")
+            elif seen and seen[0].seconds > limit_s:
+                violations.append(f"too long: {application} is down for {seen[0]}")
         return violations
 
 

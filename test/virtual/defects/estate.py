@@ -4,6 +4,7 @@ import asyncio
 
 from sundog.core.group.readiness import ERROR, WARNING, Finding
 from virtual import shapes
+from virtual.client import Client
 from virtual.cluster import run_cluster
 from virtual.resources import ZoneWithoutFile
 
@@ -57,6 +58,8 @@ class Estate:
     def __init__(self, cluster):
         self.cluster = cluster
         self.nodes = [machine.name for machine in cluster.machines]
+        labels = [f"{group}.{name}" for group, names in APPLICATIONS.items() for name in names]
+        self._client = Client(cluster, {label: [label] for label in labels})
         self.defects = set()  # each is a node or EVERYWHERE, a group and an application
         for machine in cluster.machines:
             self._teach_checks(machine)
@@ -115,13 +118,7 @@ class Estate:
         return ",".join(hosts)
 
     def list_serving(self):
-        return {
-            (group, name)
-            for machine in self.cluster.machines
-            for group, names in APPLICATIONS.items()
-            for name in names
-            if machine.is_on and machine.resource(group, name).has_started and machine.resource(group, name).is_whole
-        }
+        return {tuple(label.split(".")) for label in self._client.list_served()}
 
     def count_stops(self):
         """Count the stops of the pools, and of the applications that serve."""
@@ -167,10 +164,9 @@ class Estate:
         """Remove all defects, and wait until every application serves."""
         cluster = self.cluster
         self.repair()
-        total = sum(map(len, APPLICATIONS.values()))
         for attempt in range(_SETTLE_S):
             is_whole = all(machine.is_member for machine in cluster.machines)
-            if is_whole and len(self.list_serving()) == total and all(map(cluster.is_online, APPLICATIONS)):
+            if is_whole and self._client.is_all_served() and all(map(cluster.is_online, APPLICATIONS)):
                 await asyncio.sleep(3)  # for the first health checks
                 return
             if is_whole and attempt % 10 == 5:

@@ -46,24 +46,25 @@ class Application:
             threads.sleep(1.5)
             raise SundogError("unknown directive")
 
-    def _has_started(self, name):
-        resource = self.machine.resource(self.group, name)
-        return resource.is_active and resource.has_started
-
     @property
     def is_started(self):
-        return all(map(self._has_started, NEEDS[self.group]))
+        return all(self.machine.is_up(self.group, name) for name in NEEDS[self.group])
 
     @property
     def is_answering(self):
+        return self.is_started and self.is_sound
+
+    @property
+    def is_sound(self):
+        """Whether it answers, provided that it has started."""
         return not self.blockages and self._is_working
 
     @property
     def _is_working(self):
-        if not self.is_started or (self.backends and not any(one.is_answering for one in self.backends)):
+        if self.backends and not any(one.is_answering for one in self.backends):
             return False
-        is_sound = not (self.is_hung or self.breakages) and self.machine.scheduler.now >= self._ready_at
-        return is_sound and not self.machine.is_paused
+        is_ready = not (self.is_hung or self.breakages) and self.machine.scheduler.now >= self._ready_at
+        return is_ready and not self.machine.is_paused
 
     @property
     def holds_requests(self):
@@ -74,7 +75,8 @@ class Application:
         if self.machine.lacks_link(order):
             return NO_LINK
         if order.resource != REQUESTING_CHECKS[self.group]:
-            return ProbeResult(GOOD) if self._has_started(order.resource) else ProbeResult(BAD, "it is not running")
+            is_up = self.machine.is_up(self.group, order.resource)
+            return ProbeResult(GOOD) if is_up else ProbeResult(BAD, "it is not running")
         is_secondary = order.kind == SECONDARY
         if is_secondary and not order.spec.is_monitor:  # it looks only at the processes
             return ProbeResult(BAD, "it is stopped") if self.is_hung or not self.is_started else ProbeResult(GOOD)
@@ -83,6 +85,6 @@ class Application:
             if self.machine.scheduler.now >= deadline:
                 return ProbeResult(BAD if is_secondary else UNKNOWN, "timed out", timed_out=True)
             threads.sleep(_WAIT_STEP_S)
-        if not self._is_working:
+        if not (self.is_started and self._is_working):
             return ProbeResult(BAD, "no answer")
         return BLOCKED if self.blockages else ProbeResult(GOOD)

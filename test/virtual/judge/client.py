@@ -1,4 +1,4 @@
-"""A client that polls every group. It knows the machines, and none of Sundog's reports. Times are true times."""
+"""The client of this judge. Beside the answers, it follows the evidence that the nodes had. Times are true times."""
 
 import math
 from dataclasses import dataclass, field
@@ -8,6 +8,7 @@ from typing import NamedTuple
 from sundog.core.ledger.ledger import NEW_ENTRY, STARTING
 from sundog.errors import SundogError
 from sundog.monitord.health_state import BAD, CONFIRM, GOOD, SECONDARY
+from virtual.client import Client, Interruption
 from virtual.judge.applications import BLOCKED, NEEDS, REQUESTING_CHECKS, Application
 from virtual.judge.shapes import CHECK_INTERVAL_S
 from virtual.machine import NO_LINK
@@ -28,15 +29,11 @@ class Sighting(NamedTuple):
 
 
 @dataclass
-class TrueOutage:
+class TrueOutage(Interruption):
     """A period in which a group did not answer. It is divided where its cause changes between group and network."""
 
-    group: str
-    began_at: float
-    node: str  # the node that answered last
     is_of_network: bool = False  # the group worked on that node, but no path led there
     lost_at: float = math.inf  # when that node was switched off, reset or paused, before it could report the outage
-    ended_at: float = math.inf
     next_node: str = ""
     is_ended_by_start: bool = False  # otherwise only the next check can tell that it is over
     revealed_at: float = math.inf  # when a check confirmed it, or the group was no longer started
@@ -48,8 +45,8 @@ class TrueOutage:
     failed_check: Sighting | None = None  # the first confirmation by a check, unless it was lost with its node
 
     @property
-    def seconds(self):
-        return self.ended_at - self.began_at
+    def group(self):
+        return self.service
 
     @property
     def first_start(self):
@@ -58,9 +55,6 @@ class TrueOutage:
     def find_last_node(self, at):
         """Return the node that had last started or run the application at that time."""
         return next((one.node for one in reversed(self.starts) if one.at <= at), self.node)
-
-    def __str__(self):
-        return f"{self.seconds:.2f} s from {self.began_at:.2f}"
 
 
 class Periods:
@@ -96,11 +90,12 @@ class Periods:
         return at
 
 
-class Client:
+class EvidenceClient(Client):
     """With `cabling`, the client is behind its router. Otherwise no fault cuts the client's path to a node."""
 
     def __init__(self, cluster, cabling=None):
-        self.cluster = cluster
+        needs = {group: [f"{group}.{name}" for name in names] for group, names in NEEDS.items()}
+        super().__init__(cluster, needs, POLL_S, lambda machine, group: self.applications[group][machine.name].is_sound)
         self.cabling = cabling
         self.timeout_s = cluster.config.timing.timeout_s
         self.defects = {}
@@ -110,10 +105,8 @@ class Client:
             group: {machine.name: Application(machine, group, self.defects) for machine in cluster.machines}
             for group in NEEDS
         }
-        self.outages = []
-        self.current = {}  # by group: the outage that has not ended
+        self.outages = []  # of all groups, in order
         self._started = {}  # by group: the nodes on which all its resources had started at the last poll
-        self.hosts = {}  # by group: the node that answered last
         #: By node: when its coordinator did not run, when it ran no checks, and when the network dropped its messages.
         self.absent = {machine.name: Periods() for machine in cluster.machines}
         self.unchecked = {machine.name: Periods() for machine in cluster.machines}
@@ -206,22 +199,19 @@ class Client:
             outage.revealed_at = min(outage.revealed_at, outage.confirmation.at)
             self.cluster.note("client", f"the outage of {group} is confirmed")
 
-    def poll(self):
-        """Poll now, and from then on."""
-        now = self.cluster.scheduler.now
+    def _send_requests(self, now):
         for machine in self.cluster.machines:
             self._observe_machine(machine, now)
         if self.cabling:
             self._observe_paths(now)
         running = [one for one in self.cluster.machines if one.is_running and not one.is_paused]
         self._leaving.update(one.coordinator for one in running if one.smf.disabled == [True])
-        if any(one.coordinator in self._leaving for one in running):
+        leaving = [one for one in running if one.coordinator in self._leaving]
+        if leaving:
             self.departures.mark(now)
-        if running and all(one.coordinator in self._leaving for one in running):
+        if leaving and leaving == running:
             self.shutdowns.mark(now)
-        for group in NEEDS:
-            self._request(group, now)
-        self.cluster.scheduler.call_later(POLL_S, self.poll)
+        super()._send_requests(now)
 
     def _observe_machine(self, machine, now):
         network = self.cluster.network
@@ -243,7 +233,7 @@ class Client:
 
     def _request(self, group, now):
         applications = self.applications[group]
-        host = next((name for name, one in applications.items() if one.is_answering), "")
+        host = self.find_server(group)
         outage = self.current.get(group)
         was_started = self._started.get(group, ())
         self._started[group] = [name for name, one in applications.items() if one.is_started]
@@ -266,7 +256,7 @@ class Client:
             if is_served:
                 self.cluster.note("client", f"{group} answers on {host} after {outage.seconds:.2f} s")
         if not is_served and group not in self.current:
-            self.current[group] = TrueOutage(group, now, self.hosts[group], lacks_path)
+            self._begin_interruption(TrueOutage(group, now, self.hosts[group], lacks_path))
             self.outages.append(self.current[group])
             self.cluster.note("client", f"no path leads to {group}" if lacks_path else f"{group} does not answer")
         elif not host:

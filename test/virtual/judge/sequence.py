@@ -7,7 +7,7 @@ from sundog.config.model import NEW_CLUSTER_TIMEOUT_S
 from virtual.cabling import Cabling
 from virtual.invariants import Invariants
 from virtual.judge.applications import NEEDS
-from virtual.judge.client import Client
+from virtual.judge.client import EvidenceClient
 from virtual.judge.downtime import find_violations
 from virtual.judge.faults import ClientFaults
 from virtual.judge.health import HealthJudge
@@ -79,7 +79,7 @@ class JudgedSequence(Storm):
         return sorted(lines, key=lambda line: float(line.split()[0]))
 
     async def _play(self, cluster):
-        self.client = Client(cluster, Cabling(cluster) if self._is_cabled else None)
+        self.client = EvidenceClient(cluster, Cabling(cluster) if self._is_cabled else None)
         self.watch = StatementWatch(self.client)
         self.faults = (SiteFaults if self._is_cabled else ClientFaults)(cluster, self.script, self.client)
         for machine in cluster.machines:
@@ -115,7 +115,7 @@ class JudgedSequence(Storm):
         ]
 
     def _has_kept_failing(self, group):
-        outages = [one for one in self.client.outages if one.group == group]
+        outages = self.client.interruptions[group]
         return len(outages) > 5 and outages[-1].began_at > outages[0].began_at + _HELD_AFTER_S
 
     async def _await_recovery(self):
