@@ -6,6 +6,7 @@ from functools import partial
 from sundog.monitord.health_state import BAD, GOOD, ProbeResult
 from virtual.client import Client
 from virtual.cluster import run_cluster
+from virtual.shapes import Shape
 
 #: The ways in which an application is broken.
 NO_START = "no start"
@@ -16,26 +17,18 @@ SIDECAR = "      side: {type: exec, start: /opt/side, needs: [data]}\n"
 _WEB = """
 groups:
   web:
-{nodes}
+    nodes: [NODES]
     monitors:
-      page: {{type: command, run: /opt/check, resource: app}}
+      page: {type: command, run: /opt/check, resource: app}
     resources:
-      data: {{type: zpool, pool: tank}}
-      app: {{type: exec, start: /opt/app, needs: [data]}}
+      data: {type: zpool, pool: tank}
+      app: {type: exec, start: /opt/app, needs: [data]}
 """
 
 
 def build_source(size, more=""):
     """Return a configuration. `more` follows the resources of the group web."""
-    if size == 1:
-        return "cluster: n1\nmode: single\n" + _WEB.format(nodes="") + more
-    names = [f"n{number}" for number in range(1, size + 1)]
-    lines = ["cluster: shop", "timing: {timeout: 10s}", "nodes:"]
-    lines += [f"  {name}: {{addresses: [192.0.2.{name[1:]}]}}" for name in names]
-    lines += ["links: {public: {type: lan, network: 192.0.2.0/24}}"]
-    if size % 2 == 0:
-        lines += ["quorum: {holders: {disk1: {type: disk, device: /dev/rdsk/c0t5d0s6}}}"]
-    return "\n".join(lines) + _WEB.format(nodes=f"    nodes: [{', '.join(names)}]") + more
+    return Shape.with_majority(size).build(_WEB + more, timeout_s=10, has_private_link=False)
 
 
 class Shop:

@@ -1,25 +1,59 @@
-"""The configurations on which random faults run."""
+"""The builder of configurations, and the clusters on which random faults run."""
 
 import re
+from typing import NamedTuple
 
 _GROUPS = """
 groups:
   web:
-    nodes: [{nodes}]
+    nodes: [NODES]
     resources:
-      data: {{type: zpool, pool: tank}}
-      ip: {{type: floating-ip, address: 192.0.2.100/24}}
-      app: {{type: exec, start: /opt/app 0, stop: /opt/app stop, needs: [data, ip]}}
+      data: {type: zpool, pool: tank}
+      ip: {type: floating-ip, address: 192.0.2.100/24}
+      app: {type: exec, start: /opt/app 0, stop: /opt/app stop, needs: [data, ip]}
     monitors:
-      page: {{type: command, run: /opt/check, resource: app}}
+      page: {type: command, run: /opt/check, resource: app}
   db:
-    nodes: [{reversed_nodes}]
+    nodes: [REVERSED_NODES]
     failback: automatic
     resources:
-      server: {{type: exec, start: /opt/db 0, stop: /opt/db stop}}
+      server: {type: exec, start: /opt/db 0, stop: /opt/db stop}
 """
 DISK = "quorum: {holders: {disk1: {type: disk, device: /dev/rdsk/c0t5d0s6}}}\n"
 WITNESS = "quorum: {holders: {w1: {type: witness, address: 192.0.2.9}}}\n"
+
+
+class Shape(NamedTuple):
+    size: int
+    quorum: str = ""
+    has_fencing: bool = False
+
+    @classmethod
+    def with_majority(cls, size):
+        """Return a cluster of that size, with a quorum disk if its number of nodes is even."""
+        return cls(size, "" if size % 2 else DISK)
+
+    def list_nodes(self, first=0):
+        """Return the names of all nodes, beginning at that position."""
+        return [f"n{(first + offset) % self.size + 1}" for offset in range(self.size)]
+
+    def build(self, groups, timeout_s=4, has_private_link=True):
+        """Return a configuration. In `groups`, NODES and REVERSED_NODES stand for the names of all nodes."""
+        if self.size == 1:
+            return "cluster: n1\nmode: single\n" + groups.replace("    nodes: [NODES]\n", "")
+        head = build_nodes(*self, timeout_s)
+        groups = groups.replace("REVERSED_NODES", ", ".join(reversed(self.list_nodes())))
+        groups = groups.replace("NODES", ", ".join(self.list_nodes()))
+        return (head if has_private_link else without_private_link(head)) + groups
+
+
+def format_group(name, nodes, resources, monitors=None):
+    """Return the lines of a group. `resources` and `monitors` have the keys of each, as text, by its name."""
+    lines = [f"  {name}:", f"    nodes: [{', '.join(nodes)}]"]
+    for section, entries in ("resources", resources), ("monitors", monitors):
+        if entries:
+            lines += [f"    {section}:", *(f"      {entry}: {{{keys}}}" for entry, keys in entries.items())]
+    return "".join(f"{line}\n" for line in lines)
 
 
 def build_nodes(size, quorum="", has_fencing=False, timeout_s=4):
@@ -44,9 +78,7 @@ def without_private_link(source):
 
 
 def build_source(size, quorum="", has_fencing=False):
-    names = [f"n{number}" for number in range(1, size + 1)]
-    groups = _GROUPS.format(nodes=", ".join(names), reversed_nodes=", ".join(reversed(names)))
-    return build_nodes(size, quorum, has_fencing) + groups
+    return Shape(size, quorum, has_fencing).build(_GROUPS)
 
 
 SHAPES = {

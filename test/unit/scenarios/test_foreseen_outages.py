@@ -13,6 +13,7 @@ from sundog.core.ledger._start_facts import StartFacts
 from sundog.errors import SundogError
 from virtual.defects.estate import EVERYWHERE, REPAIR, SHAPES, ZONES, play
 from virtual.defects.sequence import DefectSequence
+from virtual.shapes import Shape
 
 pytestmark = pytest.mark.full
 SHOP = ("hosting", "shop")
@@ -292,7 +293,7 @@ def test_refused_removal_of_a_node_names_the_drain_that_overrides_it(tmp_path, m
         await estate.run("node drain n1 --accept-outage --reason x")
         assert (await estate.cluster["n2"].sundog(*remove)).status == 0
 
-    monkeypatch.setitem(SHAPES, "four nodes", (4, ""))
+    monkeypatch.setitem(SHAPES, "four nodes", Shape(4))
     play(tmp_path, scene, "four nodes")
 
 

@@ -12,7 +12,7 @@ from typing import NamedTuple
 from sundog.config.model import NEW_CLUSTER_TIMEOUT_S
 from virtual.cabling import Cabling
 from virtual.cluster import run_cluster
-from virtual.shapes import DISK, build_nodes
+from virtual.shapes import DISK, Shape, format_group
 
 DISK_NAME = "disk1"
 #: Longer than a lease and the wait for it, so that a trouble of this length reveals every reset.
@@ -41,17 +41,15 @@ def row(trouble, sizes=(3, 4, 5, 8), disks=(False, True), **settings):
 
 def build_source(size, has_disk=False, has_fencing=False):
     """Return a cluster with the timeout of a new one. The group gN prefers the node nN."""
-    names = [f"n{number + 1}" for number in range(size)]
-    lines = [build_nodes(size, DISK if has_disk else "", has_fencing, timeout_s=NEW_CLUSTER_TIMEOUT_S), "groups:"]
+    shape = Shape(size, DISK if has_disk else "", has_fencing)
+    groups = "\ngroups:\n"
     for index in range(size):
-        lines += [
-            f"  g{index + 1}:",
-            f"    nodes: [{', '.join(names[index:] + names[:index])}]",
-            "    resources:",
-            f"      ip: {{type: floating-ip, address: 192.0.2.{101 + index}/24}}",
-            f"      app: {{type: exec, start: /opt/app{index} start, stop: /opt/app{index} stop, needs: [ip]}}",
-        ]
-    return "\n".join([*lines, ""])
+        resources = {
+            "ip": f"type: floating-ip, address: 192.0.2.{101 + index}/24",
+            "app": f"type: exec, start: /opt/app{index} start, stop: /opt/app{index} stop, needs: [ip]",
+        }
+        groups += format_group(f"g{index + 1}", shape.list_nodes(index), resources)
+    return shape.build(groups, NEW_CLUSTER_TIMEOUT_S)
 
 
 class Room:

@@ -7,7 +7,7 @@ from sundog.config.model import NEW_CLUSTER_TIMEOUT_S
 from sundog.monitord.health_state import BAD, ProbeResult
 from virtual.client import Client
 from virtual.cluster import run_cluster
-from virtual.shapes import DISK, WITNESS, build_nodes
+from virtual.shapes import DISK, WITNESS, Shape
 from virtual.two_sites import create_cluster
 
 GROUP = "db"
@@ -28,8 +28,7 @@ groups:
 
 
 def _build_source(size, quorum="", has_fencing=False):
-    nodes = ", ".join(f"n{number + 1}" for number in range(size))
-    return build_nodes(size, quorum, has_fencing, NEW_CLUSTER_TIMEOUT_S) + _GROUPS + f"    nodes: [{nodes}]\n"
+    return Shape(size, quorum, has_fencing).build(_GROUPS + "    nodes: [NODES]\n", NEW_CLUSTER_TIMEOUT_S)
 
 
 SHAPES = {

@@ -39,9 +39,9 @@ RESOURCES = {
 
 
 def build_source(scenario: Scenario) -> str:
-    lines = [shapes.build_nodes(len(scenario.nodes), _QUORUMS[scenario.device], timeout_s=TIMEOUT_S), "groups:"]
+    groups = "\ngroups:\n"
     for host, group in enumerate(scenario.groups, 101):
-        lines += [f"  {group.name}:", f"    nodes: [{', '.join(group.nodes)}]", "    resources:"]
-        for name, keys in RESOURCES[group.kind].items():
-            lines.append(f"      {name}: {{{keys.format(name=group.name, host=host, max_loss_s=group.max_loss_s)}}}")
-    return "\n".join([*lines, ""])
+        values = {"name": group.name, "host": host, "max_loss_s": group.max_loss_s}
+        resources = {name: keys.format(**values) for name, keys in RESOURCES[group.kind].items()}
+        groups += shapes.format_group(group.name, group.nodes, resources)
+    return shapes.Shape(len(scenario.nodes), _QUORUMS[scenario.device]).build(groups, TIMEOUT_S)

@@ -11,7 +11,7 @@ from virtual import threads
 from virtual.client import Client
 from virtual.cluster import run_cluster
 from virtual.resources import ZoneWithoutFile
-from virtual.shapes import DISK, build_nodes
+from virtual.shapes import Shape
 
 #: The faults of a start or a check.
 NO_START = "no start"
@@ -112,11 +112,7 @@ def play(tmp_path, groups, scene, size=2, is_metered=False):
 
     A test of downtime sets `is_metered`, because the meter takes a slow monitord for one that has stalled.
     """
-    nodes = ", ".join(f"n{number}" for number in range(1, size + 1))
-    if size == 1:
-        source = "cluster: n1\nmode: single\n" + groups.replace("    nodes: [NODES]\n", "")
-    else:
-        source = build_nodes(size, "" if size % 2 else DISK, timeout_s=20) + groups.replace("NODES", nodes)
+    source = Shape.with_majority(size).build(groups, timeout_s=20)
 
     async def begin(cluster):
         needs = {

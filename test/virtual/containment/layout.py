@@ -1,16 +1,14 @@
 """The groups of a containment run: several applications each, on shared storage, of which one is faulty."""
 
-import re
 from typing import NamedTuple
 
-from virtual import shapes
+from virtual.shapes import DISK, WITNESS, Shape, format_group
 
-#: The number of nodes, the quorum device, and whether the nodes have fence devices.
 SHAPES = {
-    "two nodes and a disk": (2, shapes.DISK, False),
-    "two nodes, a disk and fencing": (2, shapes.DISK, True),
-    "two nodes and a witness": (2, shapes.WITNESS, False),
-    "three nodes": (3, "", False),
+    "two nodes and a disk": Shape(2, DISK),
+    "two nodes, a disk and fencing": Shape(2, DISK, has_fencing=True),
+    "two nodes and a witness": Shape(2, WITNESS),
+    "three nodes": Shape(3),
 }
 _GROUPS = ("shop", "mail", "files")
 
@@ -48,42 +46,28 @@ def list_needed(applications, application):
     return needed
 
 
-def build_source(shape, applications, timeout_s):
-    """Return the configuration. Each group prefers another node, so that groups run on several."""
-    size, quorum, has_fencing = SHAPES[shape]
-    nodes = [f"n{number}" for number in range(1, size + 1)]
-    lines = [shapes.without_private_link(shapes.build_nodes(size, quorum, has_fencing, timeout_s)), "groups:"]
+def build_source(shape, applications, timeout_s, is_rarely_checked):
+    """Return the configuration. Each group prefers another node, so that groups run on several.
+
+    `is_rarely_checked` tells which resources and their monitors have five minutes between their checks.
+    """
+    groups = "\ngroups:\n"
     for position, group in enumerate(dict.fromkeys(one.group for one in applications)):
-        first = position % size
         members = [one for one in applications if one.group == group]
-        lines += [
-            f"  {group}:",
-            f"    nodes: [{', '.join(nodes[first:] + nodes[:first])}]",
-            "    resources:",
-            f"      data: {{type: zpool, pool: {group}}}",
-            f"      ip: {{type: floating-ip, address: 192.0.2.{100 + position}/24}}",
-            *map(_describe_resource, members),
-        ]
-        monitors = [
-            f"      {one.name}-page: {{type: command, run: /opt/check, resource: {one.name}}}"
-            for one in members
-            if one.has_monitor
-        ]
-        lines += ["    monitors:", *monitors] if monitors else []
-    return "\n".join(lines) + "\n"
-
-
-def slow_down_checks(source, faulty):
-    """Return the configuration with five minutes between the checks of all resources but the faulty one."""
-    lines = source.splitlines(keepends=True)
-    group = ""
-    for number, line in enumerate(lines):
-        if found := re.fullmatch(r"  (\w+):\n", line):
-            group = found[1]
-        elif line.startswith("      ") and not (group == faulty.group and line.strip().startswith(faulty.name)):
-            every = "every: 300s" if "type: command" in line else "watch: {every: 300s}"
-            lines[number] = line.replace("}\n", f", {every}}}\n")
-    return "".join(lines)
+        resources = {
+            "data": f"type: zpool, pool: {group}",
+            "ip": f"type: floating-ip, address: 192.0.2.{100 + position}/24",
+            **{one.name: _describe_resource(one) for one in members},
+        }
+        monitors = {}
+        for name in resources:
+            if is_rarely_checked(group, name):
+                resources[name] += ", watch: {every: 300s}"
+        for name in (one.name for one in members if one.has_monitor):
+            every = ", every: 300s" if is_rarely_checked(group, name) else ""
+            monitors[f"{name}-page"] = f"type: command, run: /opt/check, resource: {name}{every}"
+        groups += format_group(group, SHAPES[shape].list_nodes(position), resources, monitors)
+    return SHAPES[shape].build(groups, timeout_s, has_private_link=False)
 
 
 def _describe_resource(application):
@@ -94,4 +78,4 @@ def _describe_resource(application):
         keys.append(f"probe: {program} ping")
     if not application.is_critical:
         keys.append("critical: false")
-    return f"      {application.name}: {{{', '.join(keys)}}}"
+    return ", ".join(keys)

@@ -9,14 +9,7 @@ from sundog.monitord.health_state import BAD, GOOD, ProbeResult
 from virtual.alerts import ALERTS
 from virtual.containment import downtime
 from virtual.containment.estate import CRASHES, NO_ANSWER, NO_START, SLOW_FAILURE, SLOW_FAILURE_S, Estate
-from virtual.containment.layout import (
-    SHAPES,
-    Application,
-    build_source,
-    draw_applications,
-    list_needed,
-    slow_down_checks,
-)
+from virtual.containment.layout import SHAPES, Application, build_source, draw_applications, list_needed
 from virtual.seeded_run import SeededRun
 
 #: The application works, and an operator restarts it. This shows a fault of the stop alone.
@@ -89,8 +82,11 @@ class ContainmentSequence(SeededRun):
         script.replayed = list(replayed)
 
     def _build_source(self):
-        source = build_source(self.shape, self.applications, self._timeout_s)
-        return slow_down_checks(source, self.faulty) if self._is_slow else ALERTS + source
+        def is_rarely_checked(group, name):
+            return self._is_slow and f"{group}.{name}" != str(self.faulty)
+
+        source = build_source(self.shape, self.applications, self._timeout_s, is_rarely_checked)
+        return source if self._is_slow else ALERTS + source
 
     async def _play(self, cluster):
         needs = {

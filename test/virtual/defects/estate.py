@@ -3,25 +3,25 @@
 import asyncio
 
 from sundog.core.group.readiness import ERROR, WARNING, Finding
-from virtual import shapes
 from virtual.client import Client
 from virtual.cluster import run_cluster
 from virtual.resources import ZoneWithoutFile
+from virtual.shapes import DISK, Shape
 
 #: In place of a node: the defect is on the group's storage, where only the owner sees it.
 EVERYWHERE = "everywhere"
 ZONES = ("mail", "shop", "wiki")
 APPLICATIONS = {"hosting": ZONES, "db": ("server",)}
 REPAIR = "repair it"
-SHAPES = {"a pair": (2, shapes.DISK), "three nodes": (3, "")}
+SHAPES = {"a pair": Shape(2, DISK), "three nodes": Shape(3)}
 _GROUPS = """groups:
   hosting:
-    nodes: [{nodes}]
+    nodes: [NODES]
     failback: {failback}
     resources:
       data: {{type: zpool, pool: tank}}
 {zones}  db:
-    nodes: [{nodes}]
+    nodes: [NODES]
     resources:
       data: {{type: zpool, pool: dbpool}}
       server: {{type: exec, start: /opt/db 0, stop: /opt/db stop, needs: [data]}}
@@ -36,11 +36,8 @@ PATCHES = {
 
 
 def build_source(shape, failback):
-    size, quorum = SHAPES[shape]
-    nodes = ", ".join(f"n{number + 1}" for number in range(size))
     zones = "".join(_ZONE.format(name=name) for name in ZONES)
-    source = shapes.without_private_link(shapes.build_nodes(size, quorum))
-    return source + _GROUPS.format(nodes=nodes, failback=failback, zones=zones)
+    return SHAPES[shape].build(_GROUPS.format(failback=failback, zones=zones), has_private_link=False)
 
 
 def play(folder, scene, shape="a pair", failback="manual"):

@@ -4,13 +4,12 @@ from collections.abc import Mapping, Sequence
 from random import Random
 from typing import NamedTuple
 
-from virtual import shapes
+from virtual.shapes import DISK, WITNESS, Shape, format_group
 
-#: The arguments of `build_nodes`.
 SHAPES = {
-    "two nodes and a disk": (2, shapes.DISK, False),
-    "two nodes, a witness and fencing": (2, shapes.WITNESS, True),
-    "three nodes": (3, "", False),
+    "two nodes and a disk": Shape(2, DISK),
+    "two nodes, a witness and fencing": Shape(2, WITNESS, has_fencing=True),
+    "three nodes": Shape(3),
 }
 TIMEOUT_S = 10.0
 SHUTDOWN_S = 60.0
@@ -56,18 +55,20 @@ def draw_resources(random: Random) -> dict[str, list[str]]:
     return drawn
 
 
-def format_nodes(shape: str) -> str:
-    nodes = shapes.without_private_link(shapes.build_nodes(*SHAPES[shape], TIMEOUT_S))
-    return f"{nodes}protection: {{shutdown: {SHUTDOWN_S:g}s}}\n"
+def build_source(shape: str, resources: Mapping[str, Sequence[str]]) -> str:
+    groups = {name: GroupLayout(name, SHAPES[shape].list_nodes(), names) for name, names in resources.items()}
+    protection = f"protection: {{shutdown: {SHUTDOWN_S:g}s}}\n"
+    return SHAPES[shape].build(protection + format_groups(groups), TIMEOUT_S, has_private_link=False)
 
 
 def format_groups(groups: Mapping[str, GroupLayout]) -> str:
     """`groups` has each group by its first name."""
-    lines = ["groups:"]
+    text = "groups:\n"
     for first_name, group in groups.items():
-        lines += [f"  {group.name}:", f"    nodes: [{', '.join(group.nodes)}]", "    resources:"]
         definitions = {**_RESOURCES[first_name], **_ZONE}
+        resources = {}
         for name in group.resources:
             needs = "".join(f", needs: [{pool}]" for pool in _POOLS if pool in group.resources and pool != name)
-            lines.append(f"      {name}: {{{definitions[name]}{needs}, watch: {_WATCH}}}")
-    return "\n".join(lines) + "\n"
+            resources[name] = f"{definitions[name]}{needs}, watch: {_WATCH}"
+        text += format_group(group.name, group.nodes, resources)
+    return text

@@ -37,9 +37,7 @@ class EffectSequence(SeededRun):
         self._resources = self.script.draw("resources", layout.draw_resources)
 
     def _build_source(self) -> str:
-        nodes = [f"n{number + 1}" for number in range(self.shapes[self.shape][0])]
-        groups = {name: layout.GroupLayout(name, nodes, resources) for name, resources in self._resources.items()}
-        return layout.format_nodes(self.shape) + layout.format_groups(groups)
+        return layout.build_source(self.shape, self._resources)
 
     def _create_cluster(self, folder: Path, source: str, types: None) -> VirtualCluster:
         return VirtualCluster(folder, source, {**resource.parameters(), "zone": ZoneWithoutFile})

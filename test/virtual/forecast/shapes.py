@@ -1,30 +1,30 @@
 """The clusters on which forecasts are judged. Groups web and db begin on n1, and each has a resource `app`."""
 
 from sundog.config.model import NEW_CLUSTER_TIMEOUT_S
-from virtual.shapes import DISK, WITNESS, build_nodes
+from virtual.shapes import DISK, WITNESS, Shape
 
 SECRET = "password"
 _REPLICA = "copy: {type: zfs-replica, dataset: local/db, max_loss: 30s}"
 
 
 def _build(size, quorum="", has_fencing=False, web="", db="", storage=""):
-    nodes = ", ".join(f"n{number}" for number in range(1, size + 1))
-    head = build_nodes(size, quorum, has_fencing, NEW_CLUSTER_TIMEOUT_S).replace("ipmi,", "ipmi, timeout: 5s,")
-    return f"""{head}
+    groups = f"""
 groups:
   db:
-    nodes: [{nodes}]
+    nodes: [NODES]
     {db}
     resources:
       app: {{type: exec, start: /opt/db SECRET_FILES, stop: /opt/stop}}
       {storage}
   web:
-    nodes: [{nodes}]
+    nodes: [NODES]
     {web}
     resources:
       ip: {{type: floating-ip, address: 192.0.2.100/24}}
       app: {{type: exec, start: /opt/web 1, stop: /opt/stop}}
 """
+    source = Shape(size, quorum, has_fencing).build(groups, NEW_CLUSTER_TIMEOUT_S)
+    return source.replace("ipmi,", "ipmi, timeout: 5s,")
 
 
 def _add_to_nodes(source, *settings):
