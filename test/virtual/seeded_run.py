@@ -33,12 +33,14 @@ class SeededRun:
     def run(self, folder):
         """Raise AssertionError if a rule is broken."""
         options = {"seed": self.seed, "within_s": self.within_s, "patches": self.patches}
-        run_cluster(folder, self._build_source(), self._judge, boots=False, kind=self._create_cluster, **options)
+        run_cluster(
+            folder, self._build_source(), self._play_and_check, boots=False, kind=self._create_cluster, **options
+        )
 
     def format_trace(self):
         return "\n".join(self._list_trace()).replace(str(self.cluster.tmp_path), "")
 
-    async def _judge(self, cluster):
+    async def _play_and_check(self, cluster):
         self.cluster = cluster
         cluster.invariants = self._create_invariants()
         cluster.invariants.checks_effects = True
