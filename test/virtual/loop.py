@@ -11,14 +11,16 @@ from virtual.threads import Pool
 
 
 class _Selector(selectors.SelectSelector):
-    def __init__(self, sockets):
+    def __init__(self, process):
         super().__init__()
-        self._sockets = sockets
+        self._process = process
 
     def select(self, timeout=None):
         """Never wait. A virtual socket is always writable, so no transport asks for that."""
-        readable = [number for number, sock in self._sockets.items() if sock.inbox]
-        return [(self.get_key(number), selectors.EVENT_READ) for number in readable if number in self.get_map()]
+        if not self._process.unread_sockets:
+            return ()
+        keys = map(self.get_map().get, sorted(self._process.unread_sockets))
+        return [(key, selectors.EVENT_READ) for key in keys if key]
 
 
 class _Task(asyncio.Task):
@@ -40,7 +42,7 @@ class VirtualLoop(asyncio.SelectorEventLoop):
         self._due_at = math.inf  # of the next iteration
         self._turn = 0
         self._default_pool = Pool(process, 32)
-        super().__init__(_Selector(process.sockets))
+        super().__init__(_Selector(process))
         self.set_task_factory(_Task)
 
     # ---- iterations
@@ -50,7 +52,8 @@ class VirtualLoop(asyncio.SelectorEventLoop):
         if at < self._due_at:
             self._due_at = at
             self._turn += 1
-            self.process.call_later(self.process.clock.delay_until(at), partial(self._iterate, self._turn))
+            delay_s = self.process.clock.delay_until(at) if at else 0.0
+            self.process.call_later(delay_s, partial(self._iterate, self._turn))
 
     def _iterate(self, turn):
         if turn != self._turn:
@@ -68,13 +71,15 @@ class VirtualLoop(asyncio.SelectorEventLoop):
             self.wake(self._scheduled[0].when())
 
     def call_soon(self, callback, *arguments, context=None):
-        self.wake()
-        return super().call_soon(callback, *arguments, context=context)
+        if self._due_at:
+            self.wake()
+        return self._call_soon(callback, arguments, context)
 
     call_soon_threadsafe = call_soon
 
     def call_at(self, when, callback, *arguments, context=None):
-        self.wake(when)
+        if when < self._due_at:
+            self.wake(when)
         return super().call_at(when, callback, *arguments, context=context)
 
     def _make_self_pipe(self):

@@ -64,6 +64,7 @@ class Process(runtime.Runtime):
         self.clock = host.clock
         self.threads = {}
         self.sockets = {}
+        self.unread_sockets = set()  # the descriptors of those that have input
         self.locked_files = set()
         self.streams = None  # its own standard output and error
         self.environment = {}
@@ -87,8 +88,14 @@ class Process(runtime.Runtime):
             return
         if self.is_stopped or self.host.is_paused:
             self._held.append(action)
-        else:
+        elif self.streams or self.environment:
             self.call(action)
+        else:  # nearly every event comes this way, so it does no more than it must
+            previous = runtime.use(self)
+            try:
+                action()
+            finally:
+                runtime.use(previous)
 
     def call(self, action):
         """Call a function that does not block as a part of this process, and return its result."""

@@ -71,17 +71,28 @@ class VirtualSocket:
     def close(self):
         self.is_closed = True
         self.process.sockets.pop(self._number, None)
+        self.process.unread_sockets.discard(self._number)
         if self.network.bound.get((self.type, self.address)) is self:
             del self.network.bound[self.type, self.address]
 
     def deliver(self, item):
         self.inbox.append(item)
+        if not self.is_closed:
+            self.process.unread_sockets.add(self._number)
         self.changed.notify()
         if self._timeout_s == 0:
             self.process.loop.wake()
 
+    def _take(self):
+        """Remove and return the oldest input."""
+        if len(self.inbox) == 1:
+            self.process.unread_sockets.discard(self._number)
+        return self.inbox.popleft()
+
     def _wait_for_input(self):
-        if not self.inbox and self._timeout_s == 0:
+        if self.inbox:
+            return
+        if self._timeout_s == 0:
             raise BlockingIOError
         if not self.changed.wait_for(lambda: self.inbox, self._timeout_s):
             raise TimeoutError("timed out")
@@ -116,7 +127,7 @@ class DatagramSocket(VirtualSocket):
 
     def recvfrom(self, size):
         self._wait_for_input()
-        datagram, sender = self.inbox.popleft()
+        datagram, sender = self._take()
         return datagram[:size], sender
 
     def recv(self, size):
@@ -148,7 +159,7 @@ class StreamSocket(VirtualSocket):
 
     def accept(self):
         self._wait_for_input()
-        accepted = self.inbox.popleft()
+        accepted = self._take()
         return accepted, accepted.getpeername()
 
     def getpeername(self):
@@ -189,9 +200,10 @@ class StreamSocket(VirtualSocket):
             raise _error(errno.ECONNRESET)
         data = b""
         while self.inbox and self.inbox[0] and len(data) < size:
-            data += self.inbox.popleft()
+            data += self._take()
         if len(data) > size:
             self.inbox.appendleft(data[size:])
+            self.process.unread_sockets.add(self._number)
         return data[:size]
 
     def shutdown(self, how):
