@@ -7,7 +7,7 @@ from unittest.mock import patch
 
 from sundog import resource, runtime
 from sundog.config.load import parse
-from sundog.core.ledger.ledger import GroupEntry
+from sundog.core.ledger.ledger import NEW_ENTRY
 from virtual.alerts import Mailbox
 from virtual.devices import QuorumDevice
 from virtual.host_calls import redirect_host_calls
@@ -91,7 +91,7 @@ class VirtualCluster:
 
     def entry(self, machine, group="web"):
         """Return the group's entry in that machine's ledger, which is empty if there is none yet."""
-        return self[machine].run.node.ledger.groups.get(group, GroupEntry())
+        return self[machine].run.node.ledger.groups.get(group, NEW_ENTRY)
 
     def owner(self, group="web"):
         return ",".join(one.name for one in self.machines if one.runs(group))

@@ -36,10 +36,10 @@ class Network:
         self._cuts.clear()
 
     def is_cut(self, sender, receiver, address=None):
-        if self.has_dead_port(sender, address) or self.has_dead_port(receiver, address):
+        if self.dead_ports and (self.has_dead_port(sender, address) or self.has_dead_port(receiver, address)):
             return True
-        subnets = self._cuts.get((sender, receiver), ())
-        return any(subnet is None or address and _is_in(address, subnet) for subnet in subnets)
+        subnets = self._cuts.get((sender, receiver))
+        return bool(subnets) and any(subnet is None or address and _is_in(address, subnet) for subnet in subnets)
 
     def has_dead_port(self, name, address):
         """Return whether the host's port in the subnet of that address drops all frames."""

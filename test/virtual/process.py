@@ -63,6 +63,7 @@ class Process(runtime.Runtime):
         self.scheduler = host.scheduler
         self.clock = host.clock
         self.threads = {}
+        self.idle_workers = []
         self.sockets = {}
         self.unread_sockets = set()  # the descriptors of those that have input
         self.locked_files = set()

@@ -122,6 +122,22 @@ class Queue:
         return self._items.popleft()
 
 
+class _Worker(Thread):
+    """A thread that waits for more work from any pool of its process, because a new greenlet is expensive."""
+
+    def run(self):
+        while True:
+            self._work()
+            self._work = None
+            self.gr_context = None
+            self.process.idle_workers.append(self)
+            self.parent.switch()
+
+    def assign(self, work):
+        self._work = work
+        self.wake()
+
+
 class Pool(Executor):
     """Like `ThreadPoolExecutor`: jobs begin in order, and at most `size` run at once."""
 
@@ -135,7 +151,10 @@ class Pool(Executor):
         self._jobs.append((future, partial(call, *arguments, **keywords)))
         if self._idle:
             self._idle -= 1
-            Thread(self._process, self._work)
+            if self._process.idle_workers:
+                self._process.idle_workers.pop().assign(self._work)
+            else:
+                _Worker(self._process, self._work)
         return future
 
     def _work(self):
