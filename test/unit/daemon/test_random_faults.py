@@ -1,5 +1,6 @@
 """A few seeds of test/virtual/run, and the proof that such a run is repeatable and can fail."""
 
+import asyncio
 import os
 import subprocess
 import sys
@@ -9,6 +10,8 @@ import pytest
 
 from sundog.daemon.protection.failfast_deadline import DeadlineKeeper
 from virtual.cluster import run_cluster
+from virtual.operators import Operator
+from virtual.process import run_in_virtual_time
 from virtual.replay import list_regressions, load_run, run_as_scripted
 from virtual.shapes import SHAPES
 from virtual.storm import Storm
@@ -77,6 +80,29 @@ def test_coordinator_that_extends_its_deadline_violates_an_invariant(tmp_path, m
     monkeypatch.setattr(DeadlineKeeper, "set", lambda keeper, at: set_deadline(keeper, at and at + 1.0))
     with pytest.raises(AssertionError, match="^I2: .* beyond its lease"):
         Storm(0).run(tmp_path)
+
+
+def test_copy_that_appears_during_a_start_is_on_two_hosts(tmp_path):
+    """I1 looks only at the beginning of a start."""
+
+    class LateCopy(Storm):
+        async def _inject_faults(self):
+            copy = self.cluster["n2"].resource("web", "app")
+            self.cluster["n1"].resource("web", "app").during_start = lambda: copy.effects.add("setup")
+            await self.faults.run_command(self.cluster["n1"], "resource restart web.app")
+
+    with pytest.raises(AssertionError, match="^two hosts: web.app gets its server on n1, while n2"):
+        LateCopy(2).run(tmp_path)
+
+
+def test_command_that_is_left_running_must_end():
+    async def scene():
+        operator = Operator(None)
+        operator.begin(asyncio.Event().wait())
+        await operator.finish()
+
+    with pytest.raises(AssertionError, match="^liveness: a command does not end"):
+        run_in_virtual_time(scene())
 
 
 def test_apply_without_a_coordinator_installs_on_the_virtual_host_and_not_on_the_real_one(tmp_path):
