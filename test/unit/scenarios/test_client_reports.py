@@ -367,7 +367,8 @@ def test_stop_during_a_hanging_check_counts_the_hang(tmp_path, setting, answers_
         sequence.watch.statements.clear()  # their judge expects the usual timeout
 
     sequence = JudgedSequence(2, script, TWO_NODES)
-    sequence._source = sequence._source.replace("within: 1s, start_wait", f"{setting}, start_wait")
+    source = sequence._build_source().replace("within: 1s, start_wait", f"{setting}, start_wait")
+    sequence._build_source = lambda: source
     sequence.run(tmp_path)
 
 

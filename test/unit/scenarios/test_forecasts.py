@@ -116,14 +116,14 @@ def test_unchecked_node_excuses_no_false_alarm_about_another(tmp_path, monkeypat
 def test_busy_leader_that_cannot_install_a_configuration_lets_another_start_the_group(tmp_path, shape):
     async def scene(cluster):
         await cluster.until(lambda: cluster.is_online("web", "n1") and cluster.is_online("db", "n1"), 120)
-        await faults.run_command(cluster["n1"], "group", "offline", "web")
+        await cluster.operator.require(cluster["n1"], "group offline web")
         assert cluster["n1"].run.node.leader == "n1"
         cluster["n1"].run.daemon.rollout.bundles.install = Mock(side_effect=SundogError("read-only file system"))
         changed = tmp_path / "new.yaml"
         changed.write_text(cluster.source.replace("/opt/web 1", "/opt/web 2"))
         began_at = cluster.scheduler.now
         await cluster["n2"].sundog("apply", changed, "--yes")
-        await faults.run_command(cluster["n2"], "group", "online", "web")
+        await cluster.operator.require(cluster["n2"], "group online web")
         assert cluster.scheduler.now - began_at < 3 * cluster.config.timing.timeout_s
         assert [cluster.owner("db"), cluster.owner("web")] == ["n1", "n2"]
         assert "LEASE-LOST" not in cluster["n1"].codes()
