@@ -65,7 +65,7 @@ def is_running(name):
 
 def spawn(name, title):
     quiet = [(os.POSIX_SPAWN_OPEN, number, os.devnull, os.O_RDWR, 0) for number in (0, 1, 2)]
-    pid = os.posix_spawn("/usr/bin/sleep", [title, "1000"], {}, setsid=True, file_actions=quiet)
+    pid = os.posix_spawn("/usr/bin/sleep", [title, "1000"], {}, setpgroup=0, file_actions=quiet)
     (STATE / name).write_text(str(pid))
     while not is_running(name):  # posix_spawn returns before the kernel shows the arguments
         time.sleep(0.001)
