@@ -238,7 +238,7 @@ def test_check_actions_show_their_results_and_pass_axe(window, alert):
         ("monitors", "Replay", {}, "Failures with these settings"),
         ("operations", "Test", {}, "Sent."),
         ("operations", "Preflight", {}, "active"),
-        ("operations", "Grant rights", {"User": "nosuchuser"}, "n3: "),
+        ("operations", "Grant rights", {"User": "daemon"}, "n3: "),
         ("operations", "Rehearse", {"Number of faults": "2"}, "Worst-case downtime"),
     ):
         window.go(f"cluster/shop/{view}")

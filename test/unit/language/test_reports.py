@@ -6,16 +6,18 @@ import pytest
 
 from sundog.cli.health import format_summary
 from sundog.health.problem_codes import CRITICAL, DEGRADED, OK, STOPPED
+from sundog.messages import msg
 from sundog.terminal import formatting, status_overview
 
 pytestmark = pytest.mark.translation
 
+STILL_THERE = msg("group {group} is still on {owner}, which is being drained", group="G1", owner="N1")
 STATUS = {
     "cluster": "C1",
     "nodes": {"N1": {"state": "up", "links": {"L1": "up", "L2": "down"}}},
     "groups": {"G1": {"state": "online", "wanted": "online", "owner": "N1", "serving": None}},
     "maintenance": [{"what": "node N1", "done": "drained"}],
-    "problems": [{"code": "group-on-drained-node", "message": "group G1 is still on N1, which is being drained"}] * 2,
+    "problems": [{"code": "group-on-drained-node", "message": STILL_THERE}] * 2,
 }
 
 
