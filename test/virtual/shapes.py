@@ -38,13 +38,16 @@ class Shape(NamedTuple):
         return [f"n{(first + offset) % self.size + 1}" for offset in range(self.size)]
 
     def build(self, groups, timeout_s=4, has_private_link=True):
-        """Return a configuration. In `groups`, NODES and REVERSED_NODES stand for the names of all nodes."""
+        """Return a configuration with these groups (see `name_nodes`). One node alone runs in single mode."""
         if self.size == 1:
             return "cluster: n1\nmode: single\n" + groups.replace("    nodes: [NODES]\n", "")
         head = build_nodes(*self, timeout_s)
+        return (head if has_private_link else without_private_link(head)) + self.name_nodes(groups)
+
+    def name_nodes(self, groups):
+        """Replace NODES and REVERSED_NODES by the names of all nodes."""
         groups = groups.replace("REVERSED_NODES", ", ".join(reversed(self.list_nodes())))
-        groups = groups.replace("NODES", ", ".join(self.list_nodes()))
-        return (head if has_private_link else without_private_link(head)) + groups
+        return groups.replace("NODES", ", ".join(self.list_nodes()))
 
 
 def format_group(name, nodes, resources, monitors=None):
@@ -78,7 +81,8 @@ def without_private_link(source):
 
 
 def build_source(size, quorum="", has_fencing=False):
-    return Shape(size, quorum, has_fencing).build(_GROUPS)
+    """Return a cluster with two groups. Even one node is a cluster."""
+    return build_nodes(size, quorum, has_fencing) + Shape(size).name_nodes(_GROUPS)
 
 
 SHAPES = {

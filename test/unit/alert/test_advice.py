@@ -78,12 +78,14 @@ def test_every_advice_is_a_sentence_of_the_catalogue(lines):
 
 
 @pytest.mark.translation
-def test_an_incident_is_shown_in_japanese(tmp_path, monkeypatch, capsys):
-    lines = [*moved(f"ill on n3: {BY_MONITOR}"), lost(3, "n2")]
+def test_an_incident_is_shown_in_japanese_apart_from_its_stored_sentences(tmp_path, monkeypatch, capsys):
+    why = f"ill on n3: {BY_MONITOR}"
+    lines = [*moved(why), lost(3, "n2")]
     (tmp_path / FILE).write_text("".join(json.dumps(one) + "\n" for one in lines))
     monkeypatch.setenv("LC_ALL", "ja_JP.UTF-8")
     story_told = ""
     for incident in ("100", "103"):
         assert run(["incident", "show", incident, "--directory", str(tmp_path)]) == 0
         story_told += capsys.readouterr().out.rpartition("\n\n")[0] + "\n"
-    assert set(re.findall("[A-Za-z]{3,}", re.sub("'.*?'", "", story_told))) == {"sql", "page", "refused"}
+    english = set(re.findall("[A-Za-z]{3,}", re.sub("'.*?'", "", story_told)))
+    assert {"sql", "page", "refused"} <= english <= set(re.findall(r"\w+", f"{why} {lines[-1]['text']}"))
