@@ -15,8 +15,11 @@ from sundog.core.replica.copy_comparison import Copies
 
 def is_newer(copy: LocalCopy, other: LocalCopy) -> bool:
     """Return whether `copy` comes after `other`. If neither does, they are equal or cannot be ordered."""
-    if copy.state != COMPLETE or other.state != COMPLETE or not other.history:
+    if copy.state != COMPLETE or other.state != COMPLETE:
         return False
+    if not copy.history or not other.history:
+        # Without a history, the times of rounds can still show that a standby is behind.
+        return not other.was_source and (copy.created, copy.was_source) > (other.created, False)
     timeline, txg = other.history[0]
     reached_txg = dict(copy.history).get(timeline)
     if reached_txg is None:
