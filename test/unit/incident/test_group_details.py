@@ -9,7 +9,7 @@ from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.ledger import replicas
 from sundog.daemon.failure_output import MAX_EXCERPT_LENGTH
-from sundog.incident import queries
+from sundog.incident import queries, render
 from sundog.incident.correlate import build_incidents
 from sundog.incident.double_runs import find_double_runs
 from sundog.incident.history_files import read_history
@@ -32,6 +32,12 @@ def list_incidents(site, node):
 
 def build_alerts(folder):
     return [incident_message("shop", one, 0) for one in build_incidents(read_history(str(folder)), 0)]
+
+
+def read_with_ids(folder, incident):
+    """The JSON of a command has only the English."""
+    found = build_incidents(read_history(str(folder)), 0)
+    return next(row for row in map(render.as_json, found) if row["id"] == incident["id"])
 
 
 def assert_translated(incident):
@@ -110,7 +116,7 @@ def test_a_double_run_after_a_forced_quorum_is_a_critical_incident(tmp_path, che
         (alert,) = [one for one in build_alerts(tmp_path / "n1/var") if one.incident == incident["id"]]
         assert (alert.level, alert.resolved, alert.groups) == ("critical", False, ["tcp"])
         if checks_japanese:
-            assert_translated(incident)
+            assert_translated(read_with_ids(tmp_path / "n3/var", incident))
 
 
 @also_in_japanese
@@ -130,7 +136,7 @@ def test_a_double_run_under_a_ping_tie_breaker_is_one_incident(tmp_path, checks_
     assert (incident["severity"], incident["double_run"]["nodes"]) == ("error", ["n1", "n2"])
     assert 19 < incident["lasted_s"] < 30
     if checks_japanese:
-        assert_translated(incident)
+        assert_translated(read_with_ids(tmp_path / "n2/var", incident))
 
 
 @pytest.mark.parametrize("earlier", [["JOINED"], ["NODE-DOWN", "JOINED"]])

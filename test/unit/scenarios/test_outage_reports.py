@@ -6,7 +6,6 @@ import re
 import pytest
 
 from sundog.incident.render import format_duration
-from sundog.language.translation import translate
 from sundog.monitord.health_state import BAD, GOOD, ProbeResult
 from unit.scenarios.test_apply_rollback import CHANGED, MONITOR, NODES, SERVER, Operator
 from unit.untranslated import also_in_japanese
@@ -40,7 +39,7 @@ def test_a_failure_that_a_rollback_has_ended_is_no_phase_of_the_next_switchover(
 
 @also_in_japanese
 @scenario
-def test_the_timeline_and_the_list_show_the_whole_downtime_of_a_quick_reboot(tmp_path, checks_japanese):
+def test_the_timeline_and_the_list_show_the_whole_downtime_of_a_quick_reboot(tmp_path, monkeypatch, checks_japanese):
     site = VirtualSite(tmp_path, NODES, timeout_s=20).boot()
     site.sh("n1", "sundog group move tcp --node n2")
     threads.sleep(5)
@@ -51,14 +50,14 @@ def test_the_timeline_and_the_list_show_the_whole_downtime_of_a_quick_reboot(tmp
     move = read_last_move(site)
     assert move["why"] == "n2 has rebooted" and move["away_s"] > 8
     assert sum(phase["took_s"] for phase in move["phases"]) == pytest.approx(move["away_s"], abs=0.5)
-    if checks_japanese:
-        assert not translate(move["phases"][0]["text"], "ja").isascii()
     head, row = read_report(site, "incident list").splitlines()
     assert head.split() == ["ID", "BEGAN", "LASTED", "WHAT", "CAUSE"]
     what = row[head.index("WHAT") : head.index("CAUSE")].strip()
     assert what.endswith(f"; downtime {format_duration(round(move['away_s'], 1))}")
     if checks_japanese:
-        assert "downtime" not in translate(what, "ja")
+        monkeypatch.setenv("LC_ALL", "ja_JP.UTF-8")
+        shown = read_report(site, "timeline tcp") + read_report(site, "incident list")
+        assert not shown.isascii() and "no service" not in shown and "downtime" not in shown
 
 
 @scenario
