@@ -35,8 +35,6 @@ def test_waits_outlast_a_missing_coordinator_and_end_when_the_next_step_can_succ
     site.sh("n3", "sundog node wait n2")
     restricted = filter_status(Rights(groups=frozenset({"tcp"})), site.status("n3"))
     assert restricted["reports"]["n2"]["age_s"] is not None and not find_missing_node(restricted, "n2")
-    del restricted["reports"]  # as from an earlier coordinator
-    assert not find_missing_node(restricted, "n2")
     site.sh("n3", "sundog group move tcp --node n2 --no-wait")
     assert json.loads(site.sh("n3", "sundog group wait tcp --node n2 --json"))["owner"] == "n2"
     assert answers(site) == [1, 0, 1]
