@@ -54,12 +54,17 @@ class Observer(Client):
     def __init__(self, room):
         groups = room.scenario.groups
         needs = {group.name: [f"{group.name}.{name}" for name in RESOURCES[group.kind]] for group in groups}
-        super().__init__(room.cluster, needs, POLL_S, lambda machine, _: room.reaches_clients(machine.name))
+        super().__init__(room.cluster, needs, POLL_S, self._is_reached_and_whole)
+        self._room = room
         self.cluster.invariants = CopyRecorder(room.cluster)
         self.hosts = {group.name: group.nodes[0] for group in groups}
         self.writes = {group.name: Writes(room.cluster, group) for group in groups}
         self._began_at = 0.0
         self._polls = 0
+
+    def _is_reached_and_whole(self, machine, group: str) -> bool:
+        is_whole = all(machine.resource(*key).is_whole for key in self._needs[group])
+        return is_whole and self._room.reaches_clients(machine.name)
 
     def begin(self) -> None:
         self._began_at = self.cluster.scheduler.now
