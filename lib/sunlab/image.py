@@ -26,7 +26,6 @@ from sunlab.ips.installation import Installation
 from sunlab.ips.installation import to_merged_usr as to_merged_usr
 from sunlab.ips.manifest import Action, Manifest
 from sunlab.layer_cache import Input
-from sunlab.layer_cache import locked as _locked
 from sunlab.platform import PLATFORMS, UNDOCUMENTED_DUMP_FILE
 from sunlab.standin import build as standin
 
@@ -329,7 +328,7 @@ def list_package_inputs() -> Iterator[Input]:
 
 
 def _install_package(image: Path, python: str, date: str) -> None:
-    with _build_tools() as (layout, _), _locked(CACHE):
+    with _build_tools() as (layout, _), layer_cache.locked(CACHE):
         wheels = runpy.run_path(str(PARTS / "pkg/wheels.py"))  # an earlier release gets its own libraries
         try:
             carried = wheels["fetch"](CACHE / "wheels")

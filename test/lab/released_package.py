@@ -11,7 +11,7 @@ import pytest
 
 from source_tree import extract_release
 from sundog.version import VERSION
-from sunlab import host_python, image
+from sunlab import host_python, image, layer_cache
 from sunlab.ips.manifest import Action, Manifest
 from sunlab.ips.repository import Repository
 from sunlab.lab import Lab
@@ -60,7 +60,7 @@ def offer_package(lab: Lab, folder: Path, version: str = VERSION, moved_module: 
     Repository.create(str(origin))
     repository = Repository(str(origin))
     repository.set_publisher("sundog")
-    with image._build_tools() as (layout, wheels), image._locked(image.CACHE):
+    with image._build_tools() as (layout, wheels), layer_cache.locked(image.CACHE):
         source = layout.Source(image.PARTS, image.HERE.parent)
         release = layout.Release(version, "lab", "2020-01-01")
         carried = wheels.fetch(image.CACHE / "wheels")

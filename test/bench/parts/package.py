@@ -4,12 +4,12 @@ import sys
 import time
 
 from bench.plan import Figures, Plan
-from sunlab import image
+from sunlab import image, layer_cache
 
 
 def measure(plan: Plan) -> Figures:
     figures = Figures()
-    with image._build_tools() as (layout, wheels), image._locked(image.CACHE):
+    with image._build_tools() as (layout, wheels), layer_cache.locked(image.CACHE):
         carried = wheels.fetch(image.CACHE / "wheels")
         for tree in plan.trees:
             source = layout.Source(tree.top, tree.top / "lib")

@@ -14,7 +14,7 @@ from lab.example import PASSWORD, TOP, WITHIN_S, Example, on_platform
 from lab.example_hosts import ExampleSite, describe_host, describe_lab
 from lab.system_packages import REPOSITORY, publish
 from sundog.version import VERSION
-from sunlab import image
+from sunlab import image, layer_cache
 from sunlab.host_python import DISTRIBUTION_PYTHON
 from sunlab.ips.manifest import Action, Manifest
 from sunlab.ips.repository import Repository
@@ -39,7 +39,7 @@ exit 255
 
 def build_package(target, folder):
     """Write the package as pkg/build does, with the byte code that the lab has compiled already."""
-    with image._build_tools() as (layout, wheels), image._locked(image.CACHE):
+    with image._build_tools() as (layout, wheels), layer_cache.locked(image.CACHE):
         release = layout.Release(VERSION, "lab", "2020-01-01")
         source = layout.Source(TOP, TOP / "lib")
         actions = layout.lay_out(source, release, wheels.fetch(), [sys.executable], image.PROTO)
