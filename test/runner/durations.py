@@ -17,6 +17,7 @@ from runner.merged_report import MergeError, read_report
 from source_tree import TOP
 
 TABLE = Path(__file__).with_name("durations.json")
+LAB_FOLDERS = ("test/lab/", "test/conformance/")
 #: Rough guesses for one test function below each directory, with all its parameters and its share of the fixtures.
 SECONDS_PER_TEST = {"test/lab/": 30.0, "test/unit/scenarios/": 3.0, "test/unit/": 0.2, "test/": 2.0}
 SECONDS_PER_COMMAND = 120.0
@@ -50,7 +51,7 @@ def record_costs(directories: Iterable[Path]) -> None:
             raise MergeError(f"{directory} is from a run that has left out tests; name the reports of a whole one")
         costs: Counter[str] = Counter()
         for result in (result for stage in report.list_passed() for result in report.stages[stage]):
-            is_lab = result.name.startswith(("test/lab/", "test/conformance/"))
+            is_lab = result.name.startswith(LAB_FOLDERS)
             costs[result.name.partition("::")[0]] += result.seconds if is_lab else result.processor_s
         table |= {name: max(round(seconds, 1), MIN_SECONDS) for name, seconds in costs.items()}
     table = {name: seconds for name, seconds in table.items() if not is_file_name(name) or (TOP / name).is_file()}

@@ -8,7 +8,7 @@ import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from enum import Enum
 
-from runner.durations import estimate_costs
+from runner.durations import LAB_FOLDERS, estimate_costs
 from runner.parts import Part
 from runner.seeds import build_fixed_seed_stages
 from runner.stages import Run, Stage
@@ -42,7 +42,7 @@ def list_test_files() -> list[str]:
 def classify_file(file: str) -> Kind:
     if file == CLAIMS_FILE:
         return Kind.CLAIMS
-    if file.startswith(("test/lab/", "test/conformance/")):
+    if file.startswith(LAB_FOLDERS):
         return Kind.LABS
     if file.startswith(("test/simulation/", "test/model/", "test/unit/scenarios/")):
         return Kind.COMPUTING
